@@ -11,7 +11,7 @@ mod settings;
 use std::sync::Arc;
 
 use ringtail_checkpoint::CheckpointStore;
-use ringtail_membership::{OrphanedGroups, ReplicaManager};
+use ringtail_membership::{DiscardedReplicas, OrphanedGroups, ReplicaManager};
 use ringtail_metadata::{Actor, METADATA_GROUP, Metadata, MetadataMachine, RingLink};
 use ringtail_proto::NodeId;
 use ringtail_raft::RaftNode;
@@ -90,6 +90,7 @@ async fn open(ring: &Arc<SimRing>, host: &Arc<SimHost>) -> anyhow::Result<SimNod
         partitions: Arc::clone(&partitions),
         log_factory: Arc::new(move |log| fault.replicated_log(log)),
         orphaned: OrphanedGroups::all(partitions.slots()),
+        discarded: DiscardedReplicas::default(),
     });
     let (router, mut tasks) = start_router(ring, host, &replicas, &peers).await?;
     tasks.push(log_writer);

@@ -7,7 +7,6 @@ use std::{
     time::Duration,
 };
 
-use bytes::Bytes;
 use futures::{StreamExt as _, stream};
 use parking_lot::Mutex;
 use ringtail_archive::Archive;
@@ -38,8 +37,6 @@ pub struct Archiver {
     pub(crate) rewrite_permit: Semaphore,
     /// For each group, the purge count up to which all urgent deletions are complete on this node.
     pub(crate) purged: Mutex<BTreeMap<GroupId, u64>>,
-    /// The paths of local objects that are damaged.
-    pub(crate) damaged: Mutex<BTreeSet<Bytes>>,
     /// The progress of fetching for each group. Unlike the other state of a group, it can be read during a round.
     pub(crate) fetches: Mutex<BTreeMap<GroupId, FetchProgress>>,
     group_states: Mutex<BTreeMap<GroupId, Arc<tokio::sync::Mutex<GroupArchiverState>>>>,
@@ -94,7 +91,6 @@ impl Archiver {
             space_guard: None,
             rewrite_permit: Semaphore::new(1),
             purged: Mutex::default(),
-            damaged: Mutex::default(),
             fetches: Mutex::default(),
             group_states: Mutex::default(),
         }
@@ -171,6 +167,7 @@ impl Archiver {
         self.fetches
             .lock()
             .retain(|group, _| groups.contains(group));
+        self.forget_unreadable_of_other_groups(&groups);
         groups
     }
 
@@ -208,6 +205,7 @@ impl Archiver {
         group_state: &mut GroupArchiverState,
         round: &mut ArchiveRound,
     ) -> Result<(), HistoryError> {
+        self.review_unreadable(group, group_state).await?;
         // A failed fetch must not prevent archiving, and neither failure may block the remaining steps.
         let fetched = self.fetch_missing(group, group_state, round).await;
         let state = self.partitions.archive_state(group)?;

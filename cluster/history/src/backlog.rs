@@ -70,6 +70,10 @@ impl Archiver {
             waiting: progress.queued,
             lost: 0,
         };
+        // All nodes read the same copy of a shared archive.
+        if self.archive.options().location.is_shared() {
+            backlog.lost = self.unreadable_objects(group)?.len();
+        }
         for object in &missing {
             match progress.failures.get(&object.path).map(|it| it.cause) {
                 Some(FailureCause::Local | FailureCause::Peer) => backlog.waiting += 1,

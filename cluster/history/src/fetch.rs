@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use ringtail_archive::{ArchiveError, ObjectPath};
+use ringtail_archive::ArchiveError;
 use ringtail_proto::{GroupId, LogIndex, NodeId, stored::ArchiveObject};
 use tonic::Code;
 
@@ -45,7 +45,7 @@ impl Archiver {
             {
                 Ok(copies) => {
                     round.copies += copies;
-                    self.damaged.lock().remove(&object.path);
+                    self.archive.unreadable().remove(object);
                     self.partitions
                         .mark_objects_present(group, std::slice::from_ref(&object.path))?;
                     self.update_progress(group, |progress| progress.record_success(object));
@@ -68,28 +68,6 @@ impl Archiver {
         result
     }
 
-    /// Reports a damaged local object. If each node has its own archive, the object is fetched again in a later round.
-    /// Returns whether that will happen, which is not the case if the manifest no longer lists the object.
-    ///
-    /// # Errors
-    /// Fails if the object's group is not on this node.
-    pub fn report_damaged(&self, object: &ArchiveObject) -> Result<bool, HistoryError> {
-        let Some(path) = ObjectPath::from_object(object) else {
-            return Ok(false);
-        };
-        if self.archive.options().location.is_shared() {
-            return Ok(false);
-        }
-        if !self
-            .partitions
-            .mark_object_missing(path.group, &object.path)?
-        {
-            return Ok(false);
-        }
-        self.damaged.lock().insert(object.path.clone());
-        Ok(true)
-    }
-
     /// Ensures that an object is stored locally. Returns 1 if it had to be fetched or recreated, and 0 otherwise.
     async fn ensure_local(
         &self,
@@ -98,7 +76,7 @@ impl Archiver {
         peers: &mut [NodeId],
         group_state: &mut GroupArchiverState,
     ) -> Result<usize, HistoryError> {
-        let is_damaged = self.damaged.lock().contains(&object.path);
+        let is_damaged = self.archive.unreadable().is_damaged(object);
         if !is_damaged && self.archive.contains(object).await? {
             return Ok(0);
         }

@@ -32,6 +32,8 @@ pub(crate) struct GroupArchiverState {
     pub(crate) unreferenced: BTreeMap<String, Instant>,
     /// Objects that could not be read, each with the time of the failure. Maintenance skips them.
     pub(crate) unreadable: BTreeMap<Bytes, Instant>,
+    /// The time at which the objects that readers had reported were last read again.
+    pub(crate) last_recheck: Option<Instant>,
     /// Objects that this node could not recreate, each with the time of the attempt.
     pub(crate) irreproducible: BTreeMap<Bytes, Instant>,
 }

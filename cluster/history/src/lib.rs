@@ -36,6 +36,7 @@ mod removal_plan;
 mod removals;
 mod repair;
 mod site_history;
+mod unreadable;
 mod visits;
 
 pub use archiver::{ArchiveRound, Archiver};

@@ -95,7 +95,6 @@ impl Archiver {
             group_state
                 .unreadable
                 .insert(object.path.clone(), Instant::now());
-            self.report_damaged(object)?;
         }
         Ok(result?)
     }

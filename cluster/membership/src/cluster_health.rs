@@ -1,6 +1,10 @@
 //! Assessment of the ring's health, with advice for the operator. It is a pure function of its input.
 
-use std::{cmp::Reverse, collections::BTreeMap, fmt};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use ringtail_proto::{GroupId, NodeId};
 use serde::Serialize;
@@ -22,7 +26,7 @@ pub struct HealthInput {
     pub groups: Vec<VoterCounts>,
     /// The number of groups with fewer replicas than the nodes could hold.
     pub under_replicated: usize,
-    /// The number of groups that are moving or have no leader.
+    /// The number of groups that are moving, have no leader, or have a replica that is being refilled.
     pub unconverged: usize,
     /// The nodes whose disk is too full to accept events.
     pub full: Vec<NodeId>,
@@ -34,6 +38,8 @@ pub struct HealthInput {
     pub spool_files: BTreeMap<NodeId, u64>,
     /// The archive files that each responding node lacks.
     pub missing_files: BTreeMap<NodeId, MissingArchiveFiles>,
+    /// The groups whose rows are damaged on each responding node.
+    pub damaged: BTreeMap<NodeId, BTreeSet<GroupId>>,
     /// The groups that would lose their quorum with each zone.
     pub stopped_by_zone: BTreeMap<String, Vec<GroupId>>,
 }
@@ -106,6 +112,11 @@ pub(crate) enum HealthFinding {
     /// These nodes need archive files that no node has. `files` is the highest number of one node, because the
     /// replicas of a group lack the same files.
     ArchiveLost { nodes: Vec<NodeId>, files: u64 },
+    /// The stores of these nodes have damaged rows of these groups.
+    StoreDamaged {
+        nodes: Vec<NodeId>,
+        groups: BTreeSet<GroupId>,
+    },
     /// Losing a zone would stop groups. This does not affect the exit code, because with two zones it is permanent.
     ZoneRisk { zone: String, groups: Vec<GroupId> },
 }
@@ -125,6 +136,7 @@ impl HealthSummary {
         let findings = [
             unresponsive_nodes(input),
             full_disks(input),
+            damaged_stores(input),
             few_replicas(input),
             lost_archive_files(input),
             spooled(input),
@@ -204,6 +216,7 @@ impl HealthFinding {
             | Self::DiskFull { .. }
             | Self::FewReplicas { .. }
             | Self::ArchiveLost { .. }
+            | Self::StoreDamaged { .. }
             | Self::MirrorFails(_)
             | Self::ArchiveFails(_) => ClusterHealth::AtRisk,
         }
@@ -294,9 +307,16 @@ impl fmt::Display for HealthFinding {
             ),
             Self::ArchiveLost { nodes, files } => write!(
                 out,
-                "The ring has no copy of {}, so SQL and backups fail: run `ringtail archive verify` on {}.",
+                "The ring has no copy of {}, so backups and some SQL statements fail: run `ringtail archive verify` on {}.",
                 pluralize(*files as usize, "archive file"),
                 join_with_or(nodes)
+            ),
+            Self::StoreDamaged { nodes, groups } => write!(
+                out,
+                "The store of node {} is damaged in {}: if this lasts, replace the node, or restore a single node from a \
+                 backup.",
+                join(nodes, " and "),
+                pluralize(groups.len(), "group")
             ),
             Self::ZoneRisk { zone, groups } => {
                 let noun = if groups.len() == 1 { "group" } else { "groups" };
@@ -359,6 +379,16 @@ fn failing(input: &HealthInput, failures: &[(NodeId, String)]) -> Option<Failing
         nodes_all: input.nodes,
         reason: reason.clone(),
     })
+}
+
+fn damaged_stores(input: &HealthInput) -> Option<HealthFinding> {
+    let damaged = input
+        .damaged
+        .iter()
+        .filter(|(_, groups)| !groups.is_empty());
+    let nodes: Vec<NodeId> = damaged.map(|(node, _)| *node).collect();
+    let groups = input.damaged.values().flatten().copied().collect();
+    (!nodes.is_empty()).then_some(HealthFinding::StoreDamaged { nodes, groups })
 }
 
 fn few_replicas(input: &HealthInput) -> Option<HealthFinding> {

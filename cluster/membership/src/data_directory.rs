@@ -1,5 +1,6 @@
 //! The data directory: its format marker, its process lock and the node's identity.
 
+mod exclusion;
 mod restore;
 mod survivor;
 
@@ -17,6 +18,7 @@ use rustix::fs::{FlockOperation, flock};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use uuid::Uuid;
 
+pub(crate) use exclusion::{Exclusion, read_exclusion, remove_exclusion, write_exclusion};
 pub use restore::{RestoreDirectory, is_complete};
 pub use survivor::{RecoveryFence, SurvivorDirectory};
 
@@ -556,7 +558,7 @@ fn check_format(path: &Path, format_max: u32) -> Result<(), DataDirectoryError> 
     Ok(())
 }
 
-fn read_json<T: DeserializeOwned>(file: &Path) -> Result<Option<T>, DataDirectoryError> {
+pub(crate) fn read_json<T: DeserializeOwned>(file: &Path) -> Result<Option<T>, DataDirectoryError> {
     match fs::read(file) {
         Ok(text) => serde_json::from_slice(&text)
             .map(Some)
@@ -566,7 +568,7 @@ fn read_json<T: DeserializeOwned>(file: &Path) -> Result<Option<T>, DataDirector
     }
 }
 
-fn write_json(file: &Path, value: &impl Serialize) -> Result<(), DataDirectoryError> {
+pub(crate) fn write_json(file: &Path, value: &impl Serialize) -> Result<(), DataDirectoryError> {
     let text = serde_json::to_vec(value).map_err(|error| damaged(file, error))?;
     write_durably(file, &text, 0o644)
 }

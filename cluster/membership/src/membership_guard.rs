@@ -3,7 +3,7 @@
 //! A removed node is not notified, and an old copy cannot know which writes it has lost. A node therefore checks with
 //! its peers before it starts its groups, and periodically afterwards. Old copies are detected by their incarnation: a
 //! node increments it at each start and once a minute, persists it, and sends it to its peers, which remember the
-//! highest value.
+//! highest value. An exclusion is persisted, because the peers that know of it may be down at the next start.
 
 use std::{
     collections::BTreeMap,
@@ -27,7 +27,10 @@ use tokio::{
 use tonic::{Code, Status};
 
 use crate::{
-    data_directory::{DataDirectory, DataDirectoryError, read_incarnations, write_incarnations},
+    data_directory::{
+        DataDirectory, DataDirectoryError, Exclusion, read_exclusion, read_incarnations,
+        remove_exclusion, write_exclusion, write_incarnations,
+    },
     error::{MembershipError, MembershipErrorKind},
 };
 
@@ -45,10 +48,8 @@ enum MembershipStatus {
     Unknown,
     /// The node is a member.
     Member,
-    /// The node was removed.
-    Left,
-    /// A peer has seen a higher incarnation of this node.
-    OldCopy,
+    /// The node must exit.
+    Excluded(Exclusion),
 }
 
 /// Checks that this node is still a valid member of the ring.
@@ -61,21 +62,29 @@ pub struct MembershipGuard {
 }
 
 impl MembershipGuard {
-    /// Loads the incarnations that the last run recorded.
+    /// Loads the incarnations and the exclusion that earlier runs recorded.
     ///
     /// # Errors
     ///
-    /// Fails if the file is damaged.
+    /// Fails if a file is damaged.
     pub fn open(data: &DataDirectory) -> Result<Self, DataDirectoryError> {
         Self::load(data.identity.node, data.path())
     }
 
     fn load(node: NodeId, directory: &Path) -> Result<Self, DataDirectoryError> {
+        let incarnations = read_incarnations(directory)?;
+        let mut exclusion = read_exclusion(directory)?;
+        // An operator deletes the incarnations to start a ring that consists of old copies.
+        if exclusion == Some(Exclusion::OldCopy) && incarnations.is_empty() {
+            remove_exclusion(directory)?;
+            exclusion = None;
+        }
+        let status = exclusion.map_or(MembershipStatus::Unknown, MembershipStatus::Excluded);
         Ok(Self {
             node,
             directory: directory.to_owned(),
-            incarnations: Mutex::new(read_incarnations(directory)?),
-            status: watch::Sender::new(MembershipStatus::Unknown),
+            incarnations: Mutex::new(incarnations),
+            status: watch::Sender::new(status),
         })
     }
 
@@ -92,7 +101,7 @@ impl MembershipGuard {
         // The node's removal may be the last metadata entry that it received.
         let own = directory.node(self.node);
         if own.is_some_and(|own| !own.is_member()) {
-            self.update_status(MembershipStatus::Left);
+            self.update_status(MembershipStatus::Excluded(Exclusion::Left));
         } else {
             self.poll_all(peers).await;
         }
@@ -117,12 +126,12 @@ impl MembershipGuard {
             sleep(RECHECK_DELAY).await;
             let again = client.vitals(request).await;
             if again.as_ref().is_err_and(is_rejection) {
-                self.update_status(MembershipStatus::Left);
+                self.update_status(MembershipStatus::Excluded(Exclusion::Left));
             }
         }
         let reply = result.ok()?.into_inner();
         self.update_status(if reply.caller_age > self.incarnation() {
-            MembershipStatus::OldCopy
+            MembershipStatus::Excluded(Exclusion::OldCopy)
         } else {
             MembershipStatus::Member
         });
@@ -179,10 +188,28 @@ impl MembershipGuard {
             let is_changed = *status != reported
                 && matches!(status, MembershipStatus::Unknown | MembershipStatus::Member);
             if is_changed {
+                self.persist(reported);
                 *status = reported;
             }
             is_changed
         });
+    }
+
+    /// Writes an exclusion to disk. This blocks, but only once and just before the node exits.
+    fn persist(&self, status: MembershipStatus) {
+        let MembershipStatus::Excluded(exclusion) = status else {
+            return;
+        };
+        let incarnations = self.incarnations.lock().clone();
+        let written = if exclusion == Exclusion::OldCopy && incarnations.is_empty() {
+            // The copy is older than the first incarnation, and an exclusion without incarnations would be ignored.
+            write_incarnations(&self.directory, &[(self.node, 0)].into())
+        } else {
+            Ok(())
+        };
+        if let Err(error) = written.and_then(|()| write_exclusion(&self.directory, exclusion)) {
+            tracing::error!(%error, "cannot record that this node is excluded; do not start it again");
+        }
     }
 
     /// Waits until this node is no longer a valid member and returns the reason.
@@ -202,15 +229,17 @@ impl MembershipGuard {
         let node = self.node;
         match *self.status.borrow() {
             MembershipStatus::Unknown | MembershipStatus::Member => None,
-            MembershipStatus::Left => {
+            MembershipStatus::Excluded(Exclusion::Left) => {
                 let message =
                     format!("node {node} has left the ring and no longer accepts requests");
                 Some(MembershipError::new(MembershipErrorKind::Left, message))
             }
-            MembershipStatus::OldCopy => Some(MembershipError::damaged(format!(
-                "{} is an old copy of node {node}; start with an empty directory and a join token",
-                self.directory.display()
-            ))),
+            MembershipStatus::Excluded(Exclusion::OldCopy) => {
+                Some(MembershipError::damaged(format!(
+                    "{} is an old copy of node {node}; start with an empty directory and a join token",
+                    self.directory.display()
+                )))
+            }
         }
     }
 }
@@ -248,11 +277,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_negative_report_is_final() {
+    async fn one_negative_report_is_final_even_after_a_restart() {
         for (reported, exit) in [
-            (MembershipStatus::Left, MembershipErrorKind::Left),
             (
-                MembershipStatus::OldCopy,
+                MembershipStatus::Excluded(Exclusion::Left),
+                MembershipErrorKind::Left,
+            ),
+            (
+                MembershipStatus::Excluded(Exclusion::OldCopy),
                 MembershipErrorKind::DataDirectory,
             ),
         ] {
@@ -262,6 +294,15 @@ mod tests {
                 membership_guard.update_status(status);
             }
             assert_eq!(membership_guard.wait_until_invalid().await.kind, exit);
+            let restarted = || {
+                let membership_guard = MembershipGuard::load(NODE, directory.path()).unwrap();
+                membership_guard.membership_error().map(|error| error.kind)
+            };
+            assert_eq!(restarted(), Some(exit));
+            if exit == MembershipErrorKind::DataDirectory {
+                std::fs::remove_file(directory.path().join("ages.json")).unwrap();
+                assert_eq!(restarted(), None);
+            }
         }
     }
 }

@@ -1,8 +1,9 @@
 //! The node health that determines whether a node should lead: its clock, which provides leader timestamps; its free
-//! disk space, without which it cannot accept events; and whether it is shutting down.
+//! disk space, without which it cannot accept events; its rows; whether its peers can connect to it, which they must to
+//! forward events; and whether it is shutting down.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
@@ -15,7 +16,7 @@ use parking_lot::Mutex;
 use ringtail_checkpoint::FreeSpace;
 use ringtail_peers::{PeerState, Peers};
 use ringtail_proto::{
-    NodeId, UnixMillis,
+    GroupId, NodeId, UnixMillis,
     wire::peer::{LeavingRequest, VitalsReply, look_client::LookClient},
 };
 use ringtail_router::IngestGate;
@@ -35,6 +36,8 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const ROUND_TRIP_MAX: Duration = Duration::from_millis(300);
 /// How long a measurement remains valid.
 const MEASUREMENT_TTL: Duration = Duration::from_secs(60);
+/// The number of consecutive polls in which a peer must fail to connect to this node. One is normal after a restart.
+const UNREACHABLE_POLLS_MIN: u32 = 2;
 /// How long a stopping node waits for its peers to acknowledge the shutdown notice.
 const SHUTDOWN_NOTICE_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -47,6 +50,7 @@ pub struct NodeHealthMonitor {
     free_space: Arc<dyn FreeSpace>,
     /// The free disk space that this node needs to purge erased data from its store.
     erasure_required_bytes: AtomicU64,
+    replica_faults: Mutex<ReplicaFaults>,
     samples: Mutex<BTreeMap<NodeId, HealthSample>>,
 }
 
@@ -56,6 +60,10 @@ struct HealthSample {
     offset_ms: Option<i64>,
     is_storage_full: bool,
     is_stopping: bool,
+    is_unfit: bool,
+    /// The number of consecutive polls in which the peer could not connect to this node.
+    unreachable_polls: u32,
+    replica_faults: ReplicaFaults,
     erasure_required_bytes: u64,
     disk_free_bytes: Option<u64>,
     spool_files: u64,
@@ -71,6 +79,15 @@ pub struct ExportFailures {
     pub mirror: Option<String>,
     /// The current archive error.
     pub archive: Option<String>,
+}
+
+/// The groups whose replicas on a node cannot be relied on.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ReplicaFaults {
+    /// The groups whose rows are damaged.
+    pub damaged: BTreeSet<GroupId>,
+    /// The groups whose replica is not open, or lacks entries that it once acknowledged.
+    pub incomplete: BTreeSet<GroupId>,
 }
 
 /// The numbers of archive files that a node's replicas lack.
@@ -98,6 +115,7 @@ impl NodeHealthMonitor {
             health,
             free_space,
             erasure_required_bytes: AtomicU64::new(0),
+            replica_faults: Mutex::default(),
             samples: Mutex::default(),
         }
     }
@@ -134,8 +152,20 @@ impl NodeHealthMonitor {
     }
 
     fn record(&self, node: NodeId, offset_ms: i64, reply: &VitalsReply) {
+        let groups = |ids: &[u32]| ids.iter().copied().map(GroupId).collect();
+        let previous = self.recent_sample(node).unwrap_or_default();
         let sample = HealthSample {
             offset_ms: Some(offset_ms),
+            is_unfit: reply.is_unfit,
+            unreachable_polls: if reply.is_caller_unreachable {
+                previous.unreachable_polls.saturating_add(1)
+            } else {
+                0
+            },
+            replica_faults: ReplicaFaults {
+                damaged: groups(&reply.damaged_groups),
+                incomplete: groups(&reply.incomplete_groups),
+            },
             is_storage_full: reply.is_storage_full,
             is_stopping: reply.is_stopping,
             erasure_required_bytes: reply.erasing_wants_bytes,
@@ -156,13 +186,38 @@ impl NodeHealthMonitor {
 
     /// Returns this node's health as reported to its peers.
     pub fn local_health(&self) -> VitalsReply {
+        let faults = self.replica_faults.lock().clone();
+        let ids = |groups: BTreeSet<GroupId>| groups.into_iter().map(|group| group.0).collect();
         VitalsReply {
             unix_ms: self.clock.now().0,
+            is_unfit: self.clock.is_jump_pending() || self.is_unreachable_for_a_peer(),
+            damaged_groups: ids(faults.damaged),
+            incomplete_groups: ids(faults.incomplete),
             is_storage_full: self.gate.is_storage_full(),
             is_stopping: self.health.state() >= LifecycleState::Draining,
             erasing_wants_bytes: self.erasure_required_bytes.load(Ordering::Relaxed),
             disk_free_bytes: self.free_space.free_bytes().ok(),
             ..VitalsReply::default()
+        }
+    }
+
+    /// Returns `true` if a peer that this node reaches cannot connect to this node.
+    fn is_unreachable_for_a_peer(&self) -> bool {
+        let samples = self.samples.lock();
+        let mut recent = samples.values().filter(|sample| self.is_recent(sample));
+        recent.any(|sample| sample.unreachable_polls >= UNREACHABLE_POLLS_MIN)
+    }
+
+    pub(crate) fn set_replica_faults(&self, faults: ReplicaFaults) {
+        *self.replica_faults.lock() = faults;
+    }
+
+    /// Returns the faults of a node's replicas, or `None` if the node has not reported recently.
+    pub fn replica_faults(&self, node: NodeId) -> Option<ReplicaFaults> {
+        if node == self.node {
+            Some(self.replica_faults.lock().clone())
+        } else {
+            Some(self.recent_sample(node)?.replica_faults)
         }
     }
 
@@ -207,18 +262,21 @@ impl NodeHealthMonitor {
         self.samples.lock().insert(node, sample);
     }
 
-    /// Returns `false` if the node was last known to have a skewed clock or a full disk, or to be shutting down.
+    /// Returns `false` if the node was last known to be unhealthy in any of the ways that this module tracks.
     pub(crate) fn may_lead(&self, node: NodeId) -> bool {
-        !self.is_clock_skewed(node) && !self.is_full_or_stopping(node)
+        let is_damaged = |faults: ReplicaFaults| !faults.damaged.is_empty();
+        !self.is_clock_skewed(node)
+            && !self.declines_to_lead(node)
+            && !self.replica_faults(node).is_some_and(is_damaged)
     }
 
-    fn is_full_or_stopping(&self, node: NodeId) -> bool {
+    fn declines_to_lead(&self, node: NodeId) -> bool {
         if node == self.node {
             let own = self.local_health();
-            return own.is_storage_full || own.is_stopping;
+            return own.is_storage_full || own.is_stopping || own.is_unfit;
         }
         self.recent_sample(node)
-            .is_some_and(|sample| sample.is_storage_full || sample.is_stopping)
+            .is_some_and(|sample| sample.is_storage_full || sample.is_stopping || sample.is_unfit)
     }
 
     /// Returns `true` if the node's disk is known to be too full to accept events.
@@ -422,6 +480,24 @@ mod tests {
         let response_times = [1, 2, 3].map(|node| monitor.last_response_time(NodeId(node)));
         let expected = [Some(UnixMillis(400_000)), Some(UnixMillis(100_000)), None];
         assert_eq!(response_times, expected);
+    }
+
+    #[test]
+    fn node_does_not_lead_while_it_is_damaged_or_a_peer_cannot_connect_to_it() {
+        let monitor = node_health(&Arc::new(FixedClock::new(UnixMillis(100_000))));
+        let reply = VitalsReply {
+            is_caller_unreachable: true,
+            damaged_groups: vec![4],
+            ..VitalsReply::default()
+        };
+        monitor.record(NodeId(2), 0, &reply);
+        assert_eq!(eligibility(&monitor), [true, false, true]);
+        monitor.record(NodeId(2), 0, &reply);
+        // Node 3 is in the same state, and the peers that can connect to it learn that from its reply.
+        monitor.record(NodeId(3), 0, &monitor.local_health());
+        assert_eq!(eligibility(&monitor), [false, false, false]);
+        monitor.record(NodeId(2), 0, &VitalsReply::default());
+        assert_eq!(eligibility(&monitor), [true, true, false]);
     }
 
     #[test]

@@ -34,6 +34,20 @@ pub struct ReplicaManager {
     pub log_factory: LogFactory,
     /// Groups that are not hosted here but may still have data on this node.
     pub orphaned: OrphanedGroups,
+    /// Groups whose data on this node is to be deleted and received again.
+    pub discarded: DiscardedReplicas,
+}
+
+/// The damaged replicas that wait for the deletion of their data.
+#[derive(Default)]
+pub struct DiscardedReplicas(Mutex<BTreeSet<GroupId>>);
+
+impl DiscardedReplicas {
+    pub(crate) fn insert(&self, group: GroupId) {
+        if self.0.lock().insert(group) {
+            tracing::warn!(%group, "discarding a damaged replica, which its leader will send again");
+        }
+    }
 }
 
 /// Groups for which a node may still store a log or rows that it no longer needs.
@@ -81,6 +95,7 @@ impl ReplicaManager {
         loop {
             changes.mark_unchanged();
             self.reconcile(&router).await;
+            self.remove_discarded().await;
             self.remove_orphaned().await;
             // Wait for a change or the retry interval. A closed channel means that the node is stopping.
             let _ = timeout(RETRY_INTERVAL, changes.changed()).await;
@@ -88,7 +103,7 @@ impl ReplicaManager {
     }
 
     async fn reconcile(&self, router: &Router) {
-        let desired = self.metadata.view().hosted_by(self.node);
+        let desired = &self.metadata.view().hosted_by(self.node) - &*self.discarded.0.lock();
         let hosted = self.partitions.hosted();
         for group in desired.difference(&hosted) {
             match self.partitions.open_replica(&self.raft, *group).await {
@@ -106,6 +121,19 @@ impl ReplicaManager {
             match self.partitions.close_replica(*group, closing).await {
                 Ok(()) => tracing::info!(%group, "replica closed"),
                 Err(error) => tracing::warn!(%group, %error, "failed to close replica"),
+            }
+        }
+    }
+
+    /// Deletes the log and rows of discarded replicas once they are closed. The next round opens them empty.
+    async fn remove_discarded(&self) {
+        let closed = &*self.discarded.0.lock() - &self.partitions.hosted();
+        for group in closed {
+            match self.remove_group(group).await {
+                Ok(()) => drop(self.discarded.0.lock().remove(&group)),
+                Err(error) => {
+                    tracing::warn!(%group, %error, "failed to delete the data of a damaged replica; will retry");
+                }
             }
         }
     }

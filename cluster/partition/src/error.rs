@@ -18,6 +18,9 @@ pub enum PartitionError {
     /// The partition has no state yet, because it has received neither log entries nor a snapshot.
     #[error("group {0} has no state on this node yet")]
     NotInitialized(GroupId),
+    /// The replica's rows are damaged, so another replica must serve the request.
+    #[error("group {0} is damaged on this node")]
+    Damaged(GroupId),
     /// The generation does not exist, is still being built, or has ended.
     #[error("generation {} of site {} is not built on this node", .0.generation, .0.site)]
     NotBuilt(SiteGeneration),
@@ -179,6 +182,7 @@ impl PartitionError {
             Self::NotHere(_)
             | Self::Changing(_)
             | Self::NotInitialized(_)
+            | Self::Damaged(_)
             | Self::NotBuilt(_)
             | Self::Stopping(_)
             | Self::Behind { .. }

@@ -96,6 +96,12 @@ impl Partitions {
             .collect()
     }
 
+    /// Returns true if a read has found damage in a group's rows on this node.
+    #[must_use]
+    pub fn is_damaged(&self, group: GroupId) -> bool {
+        self.deps.store.is_damaged(group)
+    }
+
     /// Returns the mapping from sites to partitions.
     #[must_use]
     pub fn slots(&self) -> &SlotTable {
@@ -145,9 +151,9 @@ impl Partitions {
     /// Returns a consistent view of the in-memory state and the rows of a site's generation.
     ///
     /// # Errors
-    /// Returns [`PartitionError::NotHere`], [`PartitionError::NotInitialized`] or [`PartitionError::NotBuilt`] if the
-    /// query must go to another node, and [`PartitionError::Overloaded`] if too many queries are waiting. Other errors
-    /// mean that the site cannot be loaded.
+    /// Returns [`PartitionError::NotHere`], [`PartitionError::NotInitialized`], [`PartitionError::NotBuilt`] or
+    /// [`PartitionError::Damaged`] if the query must go to another node, and [`PartitionError::Overloaded`] if too many
+    /// queries are waiting. Other errors mean that the site cannot be loaded.
     ///
     /// # Panics
     /// Panics if the site machine's views are not of type `V`.
@@ -165,6 +171,10 @@ impl Partitions {
     ) -> Result<ViewAt<Box<dyn Any + Send + Sync>>, PartitionError> {
         let replica = self.replica_for_site(site.site)?;
         let partition = &replica.partition;
+        // The only replica keeps serving the rows that it can read.
+        if self.is_damaged(partition.group) && replica.raft.members().voters.len() > 1 {
+            return Err(PartitionError::Damaged(partition.group));
+        }
         let _permit = replica.permit()?;
         let _access = partition.acquire_shared().await?;
         partition.check_initialized()?;

@@ -97,6 +97,17 @@ documented_settings! {
         pub disk_reserve_bytes: u64,
         /// The bytes per second that this node sends for snapshots and backups, 65536 to 4294967296.
         pub snapshot_bytes_per_second_max: u64,
+        /// The seconds for which a leader keeps the log entries that an absent replica lacks, 0 to 604800. A replica that
+        /// returns later needs a snapshot. With 0, entries are not kept during a snapshot either.
+        pub log_tail_seconds_max: u64,
+        /// No log entries are kept for absent replicas while the node's whole log has more bytes than this. The limit
+        /// does not apply to a replica that is catching up.
+        pub log_tail_bytes_max: u64,
+        /// The percentage of one core that the background check of the store and the archive may use, 0 to 100. 0
+        /// disables the check.
+        pub scrub_percent_max: u32,
+        /// The seconds between the end of one background check and the start of the next, 1 to 31536000.
+        pub scrub_interval_seconds: u64,
         /// A changed site is checkpointed after at most this many seconds, 1 to 600.
         pub checkpoint_dirty_seconds_max: u64,
         /// A site without traffic is removed from memory after this many seconds.
@@ -209,6 +220,10 @@ impl Default for Config {
             address_events_per_second_max: 1_000,
             disk_reserve_bytes: 256 << 20,
             snapshot_bytes_per_second_max: 32 << 20,
+            log_tail_seconds_max: 3_600,
+            log_tail_bytes_max: 2 << 30,
+            scrub_percent_max: 2,
+            scrub_interval_seconds: 86_400,
             checkpoint_dirty_seconds_max: 600,
             site_idle_seconds_max: 900,
             archive: "own".to_owned(),
@@ -301,6 +316,24 @@ impl Config {
                 self.sql_memory_bytes_max,
                 16 << 20,
                 1 << 44,
+            ),
+            (
+                "log_tail_seconds_max",
+                self.log_tail_seconds_max,
+                0,
+                604_800,
+            ),
+            (
+                "scrub_percent_max",
+                u64::from(self.scrub_percent_max),
+                0,
+                100,
+            ),
+            (
+                "scrub_interval_seconds",
+                self.scrub_interval_seconds,
+                1,
+                31_536_000,
             ),
             ("sql_seconds_max", self.sql_seconds_max, 1, 86_400),
             ("sql_rows_max", self.sql_rows_max, 1, 1 << 44),

@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use ringtail_checkpoint::{CheckpointStore, FreeSpace};
+use ringtail_raft::RaftNode;
 use ringtail_router::IngestGate;
 use ringtail_runtime::{JobRunner, ticker};
 
@@ -66,14 +67,15 @@ pub(crate) fn watch(
     free_space: Arc<dyn FreeSpace>,
     gate: Arc<IngestGate>,
     store: Arc<dyn CheckpointStore>,
+    raft: Arc<RaftNode>,
     reserve_bytes: u64,
 ) {
     jobs.call_every("disk watch", INTERVAL, move || {
-        update_gate(
-            &*free_space,
-            &gate,
-            reserve_bytes.max(store.required_bytes()),
-        );
+        let reserve_bytes = reserve_bytes.max(store.required_bytes());
+        update_gate(&*free_space, &gate, reserve_bytes);
+        if let Ok(free_bytes) = free_space.free_bytes() {
+            raft.set_spare_bytes(free_bytes.saturating_sub(reserve_bytes));
+        }
     });
 }
 

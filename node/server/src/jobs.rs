@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use ringtail_checkpoint::FreeSpace;
-use ringtail_membership::follow_addresses;
+use ringtail_membership::{ReplicaRepair, follow_addresses, record_time};
 use ringtail_metadata::{
     MetadataCommand,
     reconcile::{
@@ -12,7 +12,8 @@ use ringtail_metadata::{
     },
 };
 use ringtail_router::IngestGate;
-use ringtail_runtime::{Clock, JobRunner};
+use ringtail_runtime::{Clock, JobRunner, spawn_blocking};
+use ringtail_services::scrub::ScrubOptions;
 
 use crate::{config::Config, disk_watch, wiring::RunningNode};
 
@@ -22,6 +23,7 @@ const METRICS_INTERVAL: Duration = Duration::from_secs(5);
 const SETTINGS_INTERVAL: Duration = Duration::from_secs(5);
 const SALTS_INTERVAL: Duration = Duration::from_secs(600);
 const NODE_INFO_INTERVAL: Duration = Duration::from_secs(1);
+const TIME_RECORD_INTERVAL: Duration = Duration::from_secs(3_600);
 
 /// The job that changes the members and leaders of the groups that this node leads.
 pub(crate) const GROUP_RECONCILER: &str = "group reconciler";
@@ -37,13 +39,15 @@ pub(crate) fn start(
     config: &Config,
 ) -> JobRunner {
     let disk_reserve_bytes = config.disk_reserve_bytes;
-    let mut jobs = JobRunner::new(clock);
+    let mut jobs = JobRunner::new(Arc::clone(&clock));
+    record_time_regularly(&mut jobs, clock, config);
     let store = Arc::clone(&node.store);
     disk_watch::watch(
         &mut jobs,
         Arc::clone(&free_space),
         gate,
         store,
+        Arc::clone(&node.raft),
         disk_reserve_bytes,
     );
     config
@@ -56,6 +60,11 @@ pub(crate) fn start(
     metrics_upkeep(&mut jobs, node);
     node.services
         .start_jobs(&mut jobs, free_space, disk_reserve_bytes);
+    let scrub = ScrubOptions {
+        interval: Duration::from_secs(config.scrub_interval_seconds),
+        percent: config.scrub_percent_max,
+    };
+    node.services.start_scrub(&mut jobs, scrub);
     node.forecast_service.start(&mut jobs, &node.services);
     start_ring_jobs(&mut jobs, node);
     node.watch_catch_up(&mut jobs);
@@ -110,6 +119,14 @@ fn start_ring_jobs(jobs: &mut JobRunner, node: &RunningNode) {
         "replica manager",
         Arc::clone(&node.replica_manager).run(node.router.clone()),
     );
+    let mut repair = ReplicaRepair::new(
+        Arc::clone(&node.replica_manager),
+        node.peers.clone(),
+        Arc::clone(&node.node_health),
+    );
+    jobs.call_every("replica repair", ReplicaRepair::INTERVAL, move || {
+        repair.check()
+    });
     publish_node_info(jobs, node);
     if let Ok(salts) = node.salts_follower() {
         salts.start(jobs);
@@ -141,6 +158,17 @@ fn publish_node_info(jobs: &mut JobRunner, node: &RunningNode) {
             }
             metadata.describe(id, own_info, &actor).await
         }
+    });
+}
+
+/// Records the time, so that the next start can detect a wrong date.
+fn record_time_regularly(jobs: &mut JobRunner, clock: Arc<dyn Clock>, config: &Config) {
+    let directory = config.data_directory.clone();
+    jobs.every("time record", TIME_RECORD_INTERVAL, move || {
+        let (directory, clock) = (directory.clone(), Arc::clone(&clock));
+        let recording = spawn_blocking(move || record_time(&directory, &*clock));
+        // The task is only cancelled when the node stops.
+        async move { recording.await.unwrap_or(Ok(())) }
     });
 }
 

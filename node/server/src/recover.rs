@@ -74,7 +74,7 @@ pub(crate) async fn recover(
     if let Some(archive) = archive {
         archive.claim(&cluster.to_string()).await?;
     }
-    let directory = match survivors.admin_token()? {
+    let directory = match survivors.admin_token(&plan.metadata.view)? {
         Some(token) => {
             data.write_admin_token(&token).map_err(exit_error)?;
             new.directory

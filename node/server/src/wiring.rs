@@ -4,6 +4,7 @@ mod catch_up;
 mod core_services;
 mod gateway;
 mod groups;
+mod log;
 mod peer_services;
 mod readiness;
 

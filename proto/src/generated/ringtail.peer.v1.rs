@@ -3303,6 +3303,18 @@ pub struct VitalsReply {
     /// The number of archive files that the node needs and that no peer has.
     #[prost(uint64, tag = "11")]
     pub archive_files_lost: u64,
+    /// The groups whose rows are damaged on the node.
+    #[prost(uint32, repeated, tag = "12")]
+    pub damaged_groups: ::prost::alloc::vec::Vec<u32>,
+    /// The groups whose replica on the node is not open or lacks entries that it once acknowledged.
+    #[prost(uint32, repeated, tag = "13")]
+    pub incomplete_groups: ::prost::alloc::vec::Vec<u32>,
+    /// Whether the node should not lead, because its clock has jumped or a peer cannot connect to it.
+    #[prost(bool, tag = "14")]
+    pub is_unfit: bool,
+    /// Whether the node cannot connect to the caller, although it can connect to another node.
+    #[prost(bool, tag = "15")]
+    pub is_caller_unreachable: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LeavingRequest {}
@@ -3318,6 +3330,35 @@ pub struct PauseIngestReply {
     /// The number of accepted events that may still be acknowledged.
     #[prost(uint64, tag = "2")]
     pub events_in_flight: u64,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LogEndsRequest {}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct LogEndsReply {
+    #[prost(message, repeated, tag = "1")]
+    pub groups: ::prost::alloc::vec::Vec<GroupLogEnd>,
+    /// The peer addresses of the ring's members. The caller may have lost recent changes.
+    #[prost(map = "uint64, string", tag = "2")]
+    pub members: ::std::collections::HashMap<u64, ::prost::alloc::string::String>,
+    /// The nodes that have left the ring.
+    #[prost(uint64, repeated, tag = "3")]
+    pub former_members: ::prost::alloc::vec::Vec<u64>,
+    /// Whether the caller is the only voter of a group.
+    #[prost(bool, tag = "4")]
+    pub is_caller_sole_voter: bool,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GroupLogEnd {
+    #[prost(uint32, tag = "1")]
+    pub group: u32,
+    #[prost(message, optional, tag = "2")]
+    pub vote: ::core::option::Option<Vote>,
+    /// The last entry that the node has.
+    #[prost(message, optional, tag = "3")]
+    pub last: ::core::option::Option<LogId>,
+    /// The last entry that the node had when it discarded the group's log, if it ever did.
+    #[prost(message, optional, tag = "4")]
+    pub discarded: ::core::option::Option<LogId>,
 }
 /// Generated client implementations.
 pub mod look_client {
@@ -3502,6 +3543,29 @@ pub mod look_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Look", "PauseIngest"));
             self.inner.unary(req, path, codec).await
         }
+        /// Returns how far the node's log reaches. A node calls this on all its peers before it replaces
+        /// its own damaged log.
+        pub async fn log_ends(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LogEndsRequest>,
+        ) -> std::result::Result<tonic::Response<super::LogEndsReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ringtail.peer.v1.Look/LogEnds",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ringtail.peer.v1.Look", "LogEnds"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -3541,6 +3605,12 @@ pub mod look_server {
             tonic::Response<super::PauseIngestReply>,
             tonic::Status,
         >;
+        /// Returns how far the node's log reaches. A node calls this on all its peers before it replaces
+        /// its own damaged log.
+        async fn log_ends(
+            &self,
+            request: tonic::Request<super::LogEndsRequest>,
+        ) -> std::result::Result<tonic::Response<super::LogEndsReply>, tonic::Status>;
     }
     #[derive(Debug)]
     pub struct LookServer<T> {
@@ -3775,6 +3845,49 @@ pub mod look_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = PauseIngestSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ringtail.peer.v1.Look/LogEnds" => {
+                    #[allow(non_camel_case_types)]
+                    struct LogEndsSvc<T: Look>(pub Arc<T>);
+                    impl<T: Look> tonic::server::UnaryService<super::LogEndsRequest>
+                    for LogEndsSvc<T> {
+                        type Response = super::LogEndsReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LogEndsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Look>::log_ends(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = LogEndsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

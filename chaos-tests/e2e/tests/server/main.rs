@@ -37,6 +37,7 @@ mod released;
 mod reprocess;
 mod ring;
 mod ring_bad_input;
+mod ring_damage;
 mod ring_lost;
 mod ring_membership_guard;
 mod ring_outage;

@@ -150,7 +150,6 @@ async fn a_damaged_object_is_fetched_again() {
     fs::write(&file, bytes).unwrap();
     let error = verify(&second.archive, &object).await.unwrap_err();
     assert!(matches!(error, ArchiveError::Damaged { .. }), "{error}");
-    assert!(second.archiver.report_damaged(&object).unwrap());
     assert_eq!(second.archiver.run_once(false).await.copies, 1);
     second.assert_tidy().await;
     drop(third);
@@ -247,7 +246,7 @@ async fn permanently_lost_object_does_not_block_garbage_collection() {
     let gone = node.objects().into_values().next().unwrap();
     let path = std::str::from_utf8(&gone.path).unwrap();
     fs::remove_file(node.directory().join("archive").join(path)).unwrap();
-    assert!(node.archiver.report_damaged(&gone).unwrap());
+    assert!(node.archiver.schedule_repair(&gone).unwrap());
     for visitor in 2..5 {
         node.submit(visitor..visitor + 1).await;
         node.checkpoint().await;

@@ -65,7 +65,7 @@ async fn object_without_a_copy_is_lost_and_does_not_keep_the_replica_incomplete(
     let object = node.objects().into_values().next().unwrap();
     let path = std::str::from_utf8(&object.path).unwrap();
     fs::remove_file(node.directory().join("archive").join(path)).unwrap();
-    assert!(node.archiver.report_damaged(&object).unwrap());
+    assert!(node.archiver.schedule_repair(&object).unwrap());
     node.archiver.run_once(false).await;
     assert_eq!(backlog(&node, index), (true, 0, 1));
 }

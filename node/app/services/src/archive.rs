@@ -148,7 +148,7 @@ fn verification_document(
 ) -> ObjectCheckDocument {
     let is_replaced = match (&verified, archiver) {
         (Err(ArchiveError::Damaged { .. } | ArchiveError::Missing { .. }), Some(archiver)) => {
-            archiver.report_damaged(object).unwrap_or_default()
+            archiver.schedule_repair(object).unwrap_or_default()
         }
         _ => false,
     };

@@ -35,6 +35,7 @@ pub mod reports;
 pub mod reprocess;
 mod retention;
 pub mod ring;
+pub mod scrub;
 pub mod setup_check;
 mod shared_sources;
 pub mod status;

@@ -348,6 +348,7 @@ fn node_status_service(deps: &ServiceDeps) -> NodeStatusService {
         health: Arc::clone(&deps.health),
         raft: Arc::clone(&deps.raft),
         router: deps.router.clone(),
+        peers: deps.peers.clone(),
         node_health: Arc::clone(&deps.node_health),
         membership_guard: Arc::clone(&deps.membership_guard),
         partitions: Arc::clone(&deps.partitions),

@@ -18,6 +18,7 @@ use std::{
 
 use parking_lot::Mutex;
 use ringtail_analytics::{DAY_MS, ExpiryBounds, SiteView};
+use ringtail_membership::is_clock_settled;
 use ringtail_metadata::{Metadata, MetadataView, Site};
 use ringtail_partition::{Partitions, ViewAt};
 use ringtail_proto::{
@@ -174,6 +175,11 @@ impl RetentionJob {
         }
         let policy = check.policy;
         let before = UnixMillis(self.clock.now().0 - i64::from(policy.days) * DAY_MS);
+        // This follows the reading, which may be the one that confirms a jump.
+        if !is_clock_settled(&*self.clock) {
+            tracing::debug!(site = %site.id, "retention: waiting after a jump of the clock");
+            return Ok(CHECK_INTERVAL);
+        }
         let view = self.serving_view(site.id).await?.view;
         // A new site stays open for imports of its history until it has something to expire.
         let first_ms = view.first_hour().map_or(i64::MAX, |hour| hour.0);

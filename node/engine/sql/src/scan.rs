@@ -19,7 +19,7 @@ use futures::{
     stream::{self, BoxStream},
 };
 use jiff::tz::TimeZone;
-use ringtail_analytics::SiteView;
+use ringtail_analytics::{HOUR_MS, SiteView};
 use ringtail_archive::{Archive, ArchiveSelection, TableKind};
 use ringtail_metadata::Site;
 use ringtail_partition::{ArchiveManifest, ViewAt};
@@ -178,15 +178,14 @@ impl Scanner {
             times: scan.times,
             hour_visits: visit_columns::HourVisitsCache::new(),
         });
-        if !self
-            .ring
-            .partitions
-            .missing_objects(group)
-            .map_err(unavailable)?
-            .is_empty()
+        let missing = self.ring.partitions.missing_objects(group);
+        let missing = missing.map_err(unavailable)?;
+        // Without another host, the scan itself finds out whether the object is readable.
+        if missing.iter().any(|object| group_scan.may_read(object))
+            && self.ring.hosts_of(group).len() > 1
         {
             return Err(unavailable(format!(
-                "the newest objects of partition {group} have not been copied to this node yet"
+                "an archive file of partition {group} is damaged or has not been copied to this node yet"
             )));
         }
         match scan.rowset {
@@ -222,6 +221,18 @@ impl GroupScan {
     fn manifest(&self) -> Result<ArchiveManifest> {
         let manifest = self.ring().partitions.archive_manifest(self.group);
         manifest.map_err(unavailable)
+    }
+
+    /// Returns false if the object has none of the scan's sites and days.
+    fn may_read(&self, object: &ArchiveObject) -> bool {
+        // A visit can begin an hour before its events.
+        let is_in_range = self.times.0.saturating_sub(HOUR_MS) <= object.last_ms
+            && object.first_ms <= self.times.1;
+        let mut sites = self
+            .sites
+            .range(SiteId(object.first_site)..=SiteId(object.last_site));
+        // The events of a reprocessed site are replayed in log order, regardless of their time.
+        sites.any(|(site, _)| is_in_range || self.ring().metadata.generation_set(*site).is_some())
     }
 
     /// Returns the site if the scan has only one, in which case only its Parquet pages are read.

@@ -137,6 +137,13 @@ pub enum HealthFindingDocument {
         /// The number of files.
         files: u64,
     },
+    /// The stores of some nodes have damaged rows. In a ring, a damaged partition is copied from its leader.
+    StoreDamaged {
+        /// The ids of those nodes.
+        nodes: Vec<u64>,
+        /// The groups that are damaged on at least one of them.
+        groups: Vec<u32>,
+    },
     /// Losing one zone would stop some groups. Only a ring with several zones reports this, and the condition is not
     /// affected.
     ZoneRisk {

@@ -13,10 +13,11 @@ use ringtail_membership::data_directory::{
     DataDirectory, DataDirectoryError, RecoveryFence, SurvivorDirectory, is_complete, read_archive,
     read_identity,
 };
-use ringtail_metadata::Secret;
+use ringtail_metadata::{MetadataView, Secret};
 use ringtail_peers::{NodeCredentials, PeerIdentity};
 use ringtail_proto::NodeId;
 use ringtail_router::MergedSpools;
+use ringtail_runtime::{Clock as _, SystemClock};
 use uuid::Uuid;
 
 use crate::exit::{ExitError, ExitKind, exit_error};
@@ -180,10 +181,21 @@ impl Survivors {
         chosen.map(DataDirectory::salts)
     }
 
-    /// Returns the admin token, if one of the nodes has it.
-    pub(super) fn admin_token(&self) -> Result<Option<Secret>, ExitError> {
-        let token = self.data().find_map(|data| data.admin_token().transpose());
-        token.transpose().map_err(exit_error)
+    /// Returns an admin token of one of the nodes, unless the metadata rejects all of them.
+    pub(super) fn admin_token(&self, view: &MetadataView) -> Result<Option<Secret>, ExitError> {
+        let now = SystemClock::new().now();
+        for data in self.data() {
+            let token = data.admin_token().map_err(exit_error)?;
+            // The first start registers a token that the metadata does not know.
+            let is_usable = |token: &Secret| {
+                view.key_of_hash(&token.hash()).is_none()
+                    || view.key_by_secret(token.expose(), now).is_ok()
+            };
+            if let Some(token) = token.filter(is_usable) {
+                return Ok(Some(token));
+            }
+        }
+        Ok(None)
     }
 
     /// Returns the certificates of any node that has them.

@@ -7,7 +7,7 @@ use std::{
 
 use futures::{FutureExt as _, future::BoxFuture};
 use metrics_exporter_prometheus::PrometheusHandle;
-use ringtail_runtime::{Clock, SystemClock};
+use ringtail_runtime::{Clock, SteadyClock};
 use serde_json::Value;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -27,7 +27,7 @@ impl NodeHost {
     /// Returns the host of a node that has its own process. Must be called within a runtime.
     pub(super) fn of_process(metrics: PrometheusHandle) -> Result<Self, ExitError> {
         Ok(Self {
-            clock: Arc::new(SystemClock::new()),
+            clock: Arc::new(SteadyClock::of_system()),
             metrics,
             shutdown: shutdown_signal()?,
             announce: Box::new(print_line),

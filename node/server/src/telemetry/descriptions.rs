@@ -152,6 +152,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "Rows written by checkpoints of sites.",
     ),
     (
+        "ringtail_checkpoint_scrub_finished_unix_seconds",
+        "The time at which the background check of the store and the archive last finished.",
+    ),
+    (
         "ringtail_checkpoint_site_failures_total",
         "Site checkpoints that failed and are retried.",
     ),

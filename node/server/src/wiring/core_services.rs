@@ -1,11 +1,12 @@
 //! The core services of a node: the store, the Raft log and groups, the peer connections and the metadata.
 
-use std::{net::TcpListener, sync::Arc};
+use std::{net::TcpListener, sync::Arc, time::Duration};
 
 use ringtail_checkpoint::{CheckpointStore, EmbeddedStore};
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_membership::{
-    MembershipGuard, bootstrap, check_advertised, check_feature_level, credentials,
+    MembershipGuard, bootstrap, check_advertised, check_feature_level, check_recorded_time,
+    credentials,
     data_directory::{BOOTSTRAP_NODE, DataDirectory, NodeIdentity},
     wait_for_metadata,
 };
@@ -14,7 +15,7 @@ use ringtail_metadata::{
 };
 use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_proto::UnixMillis;
-use ringtail_raft::{Channels, PeerTransport, RaftNode, RaftOptions, SnapshotStaging};
+use ringtail_raft::{Channels, PeerTransport, RaftNode, RaftOptions, SnapshotStaging, TailLimits};
 use ringtail_runtime::Clock;
 
 use crate::{
@@ -65,7 +66,13 @@ impl CoreServices {
             .check_at_startup(&peers, &machine.view())
             .await
             .map_err(exit_error)?;
-        let raft = start_raft(config, data, &peers, is_archived, fault)?;
+        let log_options = LogOptions {
+            keeps_purged: !is_archived,
+            ..config.memory_limit().log_options(config.partitions)
+        };
+        let log = super::log::open(data, log_options, &peers, known).await?;
+        let raft = start_raft(config, data, &peers, log, fault)?;
+        check_recorded_time(data.path(), &*clock);
         let metadata = open_metadata(&raft, machine, &peers, &clock).await?;
         Ok(Self {
             fault,
@@ -144,25 +151,21 @@ fn start_raft(
     config: &Config,
     data: &DataDirectory,
     peers: &Peers,
-    is_archived: bool,
+    log: Arc<SegmentLog>,
     fault: InjectedFault,
 ) -> Result<Arc<RaftNode>, ExitError> {
     let disk = Arc::new(LocalDisk);
-    let log_options = LogOptions {
-        keeps_purged: !is_archived,
-        ..config.memory_limit().log_options(config.partitions)
-    };
-    let (log, report) =
-        SegmentLog::open(disk.clone(), &data.log(), log_options).map_err(ExitError::damaged)?;
-    match report.torn_tail {
-        Some(_) => tracing::info!(%report, "log opened"),
-        None => tracing::debug!(%report, "log opened"),
-    }
     let transport = PeerTransport {
         channels: channels(peers),
         staging: Some(SnapshotStaging::open(disk, &data.snapshots()).map_err(ExitError::damaged)?),
     };
-    let options = fault.raft_options(RaftOptions::new(data.identity.node));
+    let options = fault.raft_options(RaftOptions {
+        tail: TailLimits {
+            age_max: Duration::from_secs(config.log_tail_seconds_max),
+            log_bytes_max: config.log_tail_bytes_max,
+        },
+        ..RaftOptions::new(data.identity.node)
+    });
     let raft = RaftNode::start(options, log, transport).map_err(ExitError::failure)?;
     Ok(Arc::new(raft))
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ringtail_log::LocalDisk;
 use ringtail_membership::{
-    OrphanedGroups, ReplicaManager,
+    DiscardedReplicas, OrphanedGroups, ReplicaManager,
     data_directory::{BOOTSTRAP_NODE, DataDirectory},
 };
 use ringtail_partition::{ArbiterSpawner, LogSource, PartitionOptions, Partitions, SharedLog};
@@ -37,6 +37,9 @@ impl PartitionServices {
     ) -> Result<Self, ExitError> {
         let log: Arc<dyn LogSource> = Arc::new(SharedLog(Arc::clone(core.raft.log())));
         let partitions = open_partitions(config, core, &log, exporters).await?;
+        if let Err(error) = core.store.delete_leftovers() {
+            tracing::warn!(%error, "checkpoint: cannot delete unused keyspaces");
+        }
         exporters.0.warn_if_archive_removed(&partitions);
         let fault = core.fault;
         let replica_manager = Arc::new(ReplicaManager {
@@ -46,6 +49,7 @@ impl PartitionServices {
             partitions: Arc::clone(&partitions),
             log_factory: Arc::new(move |log| fault.replicated_log(log)),
             orphaned: OrphanedGroups::all(partitions.slots()),
+            discarded: DiscardedReplicas::default(),
         });
         let (router, leader_watchers) = start_router(config, data, core, &replica_manager).await?;
         Ok(Self {

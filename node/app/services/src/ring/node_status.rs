@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use ringtail_gateway::Gateway;
 use ringtail_history::Removal;
-use ringtail_membership::{MembershipGuard, NodeHealthMonitor, NodeLifecycle};
+use ringtail_membership::{MembershipGuard, NodeHealthMonitor, NodeLifecycle, describe_log};
 use ringtail_metadata::Metadata;
 use ringtail_partition::Partitions;
-use ringtail_peers::caller;
+use ringtail_peers::{PeerState, Peers, caller};
 use ringtail_proto::{
     GroupId, NodeId, SiteGeneration, SiteId,
     wire::peer::{
@@ -32,6 +32,7 @@ pub(crate) struct NodeStatusService {
     pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) router: Router,
+    pub(crate) peers: Peers,
     pub(crate) node_health: Arc<NodeHealthMonitor>,
     pub(crate) membership_guard: Arc<MembershipGuard>,
     pub(crate) partitions: Arc<Partitions>,
@@ -64,6 +65,17 @@ impl NodeStatusService {
             spool_files: self.router.spool_files_waiting() as u64,
             drops_not_kept: self.unstored_drop_count(request),
         }
+    }
+
+    /// Returns true if this node cannot connect to a peer. If it can connect to none, the fault is its own.
+    fn cannot_reach(&self, node: NodeId) -> bool {
+        let mut states = self
+            .peers
+            .nodes()
+            .into_iter()
+            .map(|it| self.peers.state(it));
+        self.peers.state(node) == PeerState::Unreachable
+            && states.any(|it| it == PeerState::Reached)
     }
 
     fn unstored_drop_count(&self, request: &peer::NodeLookRequest) -> u64 {
@@ -165,6 +177,7 @@ impl Look for NodeStatusService {
         Ok(Response::new(peer::VitalsReply {
             archive_files_waiting: missing_files.waiting,
             archive_files_lost: missing_files.lost,
+            is_caller_unreachable: self.cannot_reach(node),
             caller_age: self.membership_guard.record_incarnation(node, incarnation),
             mirror_failure: self.mirror_service.failure().unwrap_or_default(),
             archive_failure: self.archive_service.failure().unwrap_or_default(),
@@ -178,6 +191,14 @@ impl Look for NodeStatusService {
         _request: Request<peer::PauseIngestRequest>,
     ) -> Result<Response<peer::PauseIngestReply>, Status> {
         Ok(Response::new(self.pause_for_removal().await))
+    }
+
+    async fn log_ends(
+        &self,
+        request: Request<peer::LogEndsRequest>,
+    ) -> Result<Response<peer::LogEndsReply>, Status> {
+        let reply = describe_log(self.raft.log(), &self.metadata.view(), caller(&request)?);
+        Ok(Response::new(reply))
     }
 
     async fn leaving(

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use ringtail_membership::{
-    ExportFailures, HealthInput, MissingArchiveFiles, PeerHealth, VoterCounts,
+    ExportFailures, HealthInput, MissingArchiveFiles, PeerHealth, ReplicaFaults, VoterCounts,
 };
 use ringtail_metadata::{
     Metadata, Node, NodeState,
@@ -88,8 +88,19 @@ impl ClusterOverview {
                 .iter()
                 .map(|node| (*node, self.missing_files(*node)))
                 .collect(),
+            damaged: responsive
+                .iter()
+                .map(|node| (*node, self.replica_faults(*node).damaged))
+                .collect(),
             stopped_by_zone: groups_stopped_by_zone(&nodes, &placement),
         }
+    }
+
+    fn replica_faults(&self, node: NodeId) -> ReplicaFaults {
+        self.health
+            .node_health
+            .replica_faults(node)
+            .unwrap_or_default()
     }
 
     fn spool_files(&self, node: NodeId) -> u64 {
@@ -119,13 +130,19 @@ impl ClusterOverview {
         }
     }
 
-    /// Counts the groups that are moving, are planned to move, or have no leader according to the local replica.
+    /// Counts the groups that are moving, are planned to move, have an incomplete replica, or have no leader according to
+    /// the local replica.
     fn unconverged_groups(&self, responsive: &BTreeSet<NodeId>) -> usize {
         let plan = PlacementReconciler::plan(&self.metadata, responsive, PlanOptions::default());
         let groups = self.raft.groups();
         let leaderless = groups.iter().filter(|group| group.leader().is_none());
         let mut unconverged: BTreeSet<GroupId> = leaderless.map(Group::id).collect();
         unconverged.extend(plan.unconverged);
+        unconverged.extend(
+            responsive
+                .iter()
+                .flat_map(|node| self.replica_faults(*node).incomplete),
+        );
         unconverged.extend(plan.all.moves.iter().map(|change| change.group));
         unconverged.len()
     }

@@ -884,6 +884,10 @@ export type HealthFindingDocument = {
   nodes: number[];
 } | {
   groups: number[];
+  kind: "store_damaged";
+  nodes: number[];
+} | {
+  groups: number[];
   kind: "zone_risk";
   zone: string;
 } | {

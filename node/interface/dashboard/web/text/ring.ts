@@ -131,6 +131,8 @@ export const de: typeof en = {
         return `Server ${finding.nodes.join(" und ")} fehlen noch Dateien des Archivs: Halten Sie noch keinen Server an.`;
       case "archive_lost":
         return `Kein Server hat ${finding.files} der Archivdateien: Führen Sie „ringtail archive verify“ auf Server ${finding.nodes.join(" oder ")} aus.`;
+      case "store_damaged":
+        return `Der Speicher von Server ${finding.nodes.join(" und ")} ist beschädigt: Wenn das so bleibt, ersetzen Sie den Server, oder stellen Sie einen einzelnen Server aus einer Sicherung wieder her.`;
       case "zone_risk":
         return `Fällt Zone ${finding.zone} aus, ${plural(finding.groups.length, "steht Gruppe", "stehen die Gruppen")} ${finding.groups.join(", ")} still: Nehmen Sie Server in anderen Zonen auf.`;
       case "mirror_fails":

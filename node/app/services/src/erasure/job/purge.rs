@@ -281,14 +281,23 @@ impl ErasureJob {
         let members = nodes.iter().filter(|node| node.is_member());
         let members: Vec<NodeId> = members.map(|node| node.id).collect();
         let log = self.raft.log();
+        let mut has_closed_early = false;
         due.retain(|erasure| {
             let is_due = is_purged_by(erasure, &members, ErasureLocation::Spool);
             // Another node may be down for days, so let the log drop the entries that it has now.
             if !is_due && self.residue.closed_early.lock().insert(erasure.id) {
                 let _ended = log.end_segment();
+                has_closed_early = true;
             }
             is_due
         });
+        if has_closed_early || !due.is_empty() {
+            // A tail that is kept for another member may contain the subject.
+            self.raft
+                .purge_tails()
+                .await
+                .map_err(|_| ErasureError::Stopping)?;
+        }
         let is_new = |erasure: &&Arc<Erasure>| {
             let segments = self.residue.segments.lock();
             !segments.contains_key(&erasure.id)
