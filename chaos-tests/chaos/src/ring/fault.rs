@@ -2,6 +2,7 @@
 
 mod bucket;
 mod clock;
+mod damaged_log;
 mod disk;
 mod freeze;
 mod greedy_tenant;
@@ -90,6 +91,10 @@ pub enum FaultKind {
     BucketRejects,
     /// The clock of one node is minutes off.
     ClockSkew,
+    /// The clocks of all running nodes are 30 days ahead or behind for some seconds.
+    ClockJump,
+    /// A node is killed, and its newest log segment is deleted, truncated or has a flipped bit.
+    DamagedLog,
     /// A node joins, and another one is drained, stopped and removed.
     JoinAndDrain,
     /// All nodes are gracefully restarted, one after another.
@@ -112,7 +117,7 @@ pub enum FaultKind {
 
 impl FaultKind {
     /// All kinds of fault.
-    pub const ALL: [Self; 29] = [
+    pub const ALL: [Self; 31] = [
         Self::NoFault,
         Self::KillLeader,
         Self::KillLeaderLate,
@@ -133,6 +138,8 @@ impl FaultKind {
         Self::NoByteLeftOnAnyNode,
         Self::BucketRejects,
         Self::ClockSkew,
+        Self::ClockJump,
+        Self::DamagedLog,
         Self::JoinAndDrain,
         Self::RollingRestart,
         Self::LostData,
@@ -168,6 +175,8 @@ impl FaultKind {
             Self::NoByteLeftOnAnyNode => "no-byte-left-anywhere",
             Self::BucketRejects => "bucket-refuses",
             Self::ClockSkew => "clock-skew",
+            Self::ClockJump => "clock-jump",
+            Self::DamagedLog => "damaged-log",
             Self::JoinAndDrain => "join-and-drain",
             Self::RollingRestart => "rolling-restart",
             Self::LostData => "lost-data",
@@ -202,7 +211,7 @@ impl FaultKind {
             Self::BucketRejects if sandbox != Sandbox::Loopback => {
                 Some("needs --loopback, where all nodes reach the same bucket")
             }
-            Self::ClockSkew if FAKETIME.find().is_none() => {
+            Self::ClockSkew | Self::ClockJump if FAKETIME.find().is_none() => {
                 Some("needs libfaketime; on Debian: apt-get install libfaketime")
             }
             _ => None,
@@ -264,6 +273,8 @@ impl FaultKind {
                     if coin_flip { minutes } else { -minutes },
                 ))
             }
+            Self::ClockJump => Box::new(clock::ClockJump::new(coin_flip)),
+            Self::DamagedLog => Box::new(damaged_log::DamagedLog::new(victim, random)),
             Self::JoinAndDrain => Box::new(membership::JoinAndDrain::new(victim)),
             Self::RollingRestart => Box::new(membership::RollingRestart),
             Self::LostData => Box::new(membership::LostData::new(victim, coin_flip)),

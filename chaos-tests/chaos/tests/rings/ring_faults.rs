@@ -116,6 +116,14 @@ fn completely_full_disks_stop_no_node() {
 }
 
 #[test]
+#[ignore = "slow: runs a ring under faults for a minute or more"]
+fn ring_survives_a_damaged_log_and_a_jump_of_all_clocks() {
+    ringtail_testkit::require(ringtail_testkit::tools::FAKETIME);
+    let faults = ["damaged-log", "clock-jump"];
+    assert_injected(&run_chaos(&[], &faults), &faults);
+}
+
+#[test]
 #[ignore = "slow: grows a ring to five nodes twice"]
 fn five_nodes_survive_a_lost_zone_and_two_lost_nodes() {
     let faults = ["lost-zone", "two-of-five-lost"];
