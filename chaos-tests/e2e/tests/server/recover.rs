@@ -377,6 +377,22 @@ async fn new_events_count_although_the_rows_were_ahead_of_the_log() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn revoked_admin_token_is_replaced() {
+    let (node, revoked) = node_with_events(&[]).await;
+    let data = node.terminate().await;
+    let file = data.path().join("admin.token");
+    fs::write(&file, "0123456789abcdef".repeat(4)).unwrap();
+    let node = TestNode::start_in(data, &[]);
+    assert!(node.cli(&["key", "revoke", "1"]).status.success());
+    let data = node.terminate().await;
+    // The survivor is a node on which the token was not rotated.
+    fs::write(&file, &revoked).unwrap();
+    let node = TestNode::start_in(recovered(&[&data], &[]).0, &[]);
+    assert_ne!(node.token(), revoked);
+    wait_for_count(&node, &node.token(), 5).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn archive_in_a_bucket_is_copied_to_an_unused_location() {
     let server = S3Server::start().await;
     let port = server.port;
