@@ -14,7 +14,7 @@ const SETTLING_TIME: Duration = Duration::from_secs(24 * 3_600);
 /// A longer gap between two runs is treated as a jump.
 const DOWNTIME_MS_MAX: i64 = 7 * UnixMillis::DAY;
 
-/// What a run tells the next one about its clock.
+/// The state of the clock, as recorded for the next run.
 #[derive(Serialize, Deserialize)]
 struct ClockRecord {
     unix_ms: i64,

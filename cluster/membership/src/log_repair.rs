@@ -1,4 +1,4 @@
-//! What a node must learn from its peers before it replaces its damaged log.
+//! The votes and log positions that a node collects from its peers before it replaces its damaged log.
 //!
 //! The node no longer knows its votes or the entries that it acknowledged. Each of them is also known to another node:
 //! the candidate, or another member of the quorum. The highest vote and the latest entry of all peers are therefore
@@ -75,8 +75,8 @@ pub fn describe_log(log: &Arc<SegmentLog>, view: &MetadataView, caller: NodeId) 
     }
 }
 
-/// Asks all other members of the ring what this node may have promised in each group. `addresses` are those of
-/// the members that this node knows of. The replies complete them.
+/// Requests the votes and last entries of all other members, and returns the highest for each group. `addresses` are
+/// those of the members that this node knows of. The replies complete them.
 ///
 /// # Errors
 ///

@@ -23,7 +23,7 @@ pub struct TailLimits {
     pub log_bytes_max: u64,
 }
 
-/// What a leader knows when it decides how far to purge.
+/// The state of a leader's log and replication.
 pub(crate) struct LeaderLog {
     /// The last matching index of each other member, if it is known.
     pub(crate) matched: BTreeMap<NodeId, Option<LogIndex>>,

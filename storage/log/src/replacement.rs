@@ -16,7 +16,7 @@ use crate::recovery::segment_ids;
 use crate::segment::SegmentId;
 use crate::segment_log::KEPT_DIRECTORY;
 
-/// Upper bounds for what a node may have promised in one group before its log was damaged.
+/// Upper bounds for a node's vote and acknowledged entries in one group before its log was damaged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Promises {
     /// No vote of the node was higher.

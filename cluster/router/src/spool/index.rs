@@ -10,7 +10,7 @@ use super::{directory::FileKey, file::Header};
 /// The maximum number of finished files that are remembered. The copy of a forgotten one is merely forwarded again.
 const FINISHED_MAX: usize = 100_000;
 
-/// What the owner of a file knows about it.
+/// The state of a file according to its owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OwnFileState {
     /// The owner has yet to forward the file.
