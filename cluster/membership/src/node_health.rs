@@ -86,7 +86,7 @@ pub struct ExportFailures {
 pub struct ReplicaFaults {
     /// The groups whose rows are damaged.
     pub damaged: BTreeSet<GroupId>,
-    /// The groups whose replica is not open, or lacks entries that it once acknowledged.
+    /// The groups whose replica lacks entries that it once acknowledged.
     pub incomplete: BTreeSet<GroupId>,
 }
 

@@ -79,11 +79,11 @@ impl ReplicaRepair {
         let replicas = &self.replicas;
         let mut groups: BTreeSet<GroupId> = replicas.metadata.view().hosted_by(replicas.node);
         groups.insert(METADATA_GROUP);
+        // The log is read directly, because a discarded replica is closed for a moment. A new replica has acknowledged
+        // nothing, so it is complete.
         let is_complete = |group| {
-            replicas
-                .raft
-                .group(group)
-                .is_some_and(|it| it.is_complete())
+            let log = replicas.raft.log().group(group);
+            log.last() >= log.forgotten()
         };
         let groups = groups.iter().copied();
         ReplicaFaults {
