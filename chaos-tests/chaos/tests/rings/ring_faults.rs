@@ -47,7 +47,7 @@ fn assert_injected(report: &Value, faults: &[&str]) {
     eprintln!("{report}");
     assert_eq!(report["rounds"], 1);
     // The load lasts as long as the faults, and a single kill is over after about 200 events.
-    let acknowledged_min = (50 * faults.len() as u64).min(200);
+    let acknowledged_min = if faults == ["kill-leader"] { 50 } else { 200 };
     assert!(
         report["acknowledged"].as_u64().unwrap() > acknowledged_min,
         "{report}"
