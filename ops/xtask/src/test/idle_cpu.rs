@@ -8,7 +8,7 @@ use std::{
 /// The shortest period over which idle time is measured.
 const PERIOD: Duration = Duration::from_secs(1);
 /// The CPUs have spare capacity if they are idle for at least this share of a period.
-const IDLE_PERCENT_MIN: u64 = 15;
+const IDLE_PERCENT_MIN: u64 = 5;
 
 /// The time that all CPUs have spent since boot, in clock ticks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,7 +72,7 @@ mod tests {
         let ticks = |line: &str| CpuTicks::parse(line).unwrap();
         let start = ticks("cpu  100 0 50 9000 10 0 0 0 0 0\ncpu0 1 1 1 1");
         assert!(ticks("cpu  250 0 60 9040 10 0 0 0 0 0").was_idle_since(start));
-        assert!(!ticks("cpu  280 0 60 9010 10 0 0 0 0 0").was_idle_since(start));
+        assert!(!ticks("cpu  285 0 60 9005 10 0 0 0 0 0").was_idle_since(start));
         // Time spent waiting for the disk is not spare capacity.
         assert!(!ticks("cpu  100 0 50 9000 210 0 0 0 0 0").was_idle_since(start));
         assert!(!start.was_idle_since(start));
