@@ -205,8 +205,8 @@ impl Archiver {
         group_state: &mut GroupArchiverState,
         round: &mut ArchiveRound,
     ) -> Result<(), HistoryError> {
-        self.review_unreadable(group, group_state).await?;
-        // A failed fetch must not prevent archiving, and neither failure may block the remaining steps.
+        // A failure to repair or fetch must not prevent archiving, and that of archiving must not block the later steps.
+        let reviewed = self.review_unreadable(group, group_state).await;
         let fetched = self.fetch_missing(group, group_state, round).await;
         let state = self.partitions.archive_state(group)?;
         self.update_metrics(group, &state);
@@ -236,7 +236,8 @@ impl Archiver {
         let cleaned = self
             .collect_garbage(group, state.leading_term, group_state, round)
             .await;
-        fetched
+        reviewed
+            .and(fetched)
             .and(archived)
             .and(visits_exported)
             .and(removed)

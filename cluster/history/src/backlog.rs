@@ -72,7 +72,7 @@ impl Archiver {
         };
         // All nodes read the same copy of a shared archive.
         if self.archive.options().location.is_shared() {
-            backlog.lost = self.unreadable_objects(group)?.len();
+            backlog.lost = self.unreadable_count(group)?;
         }
         for object in &missing {
             match progress.failures.get(&object.path).map(|it| it.cause) {

@@ -30,8 +30,6 @@ pub(crate) struct GroupArchiverState {
     pub(crate) last_gc: Option<Instant>,
     /// Unreferenced objects, each with the time when it was first seen.
     pub(crate) unreferenced: BTreeMap<String, Instant>,
-    /// Objects that could not be read, each with the time of the failure. Maintenance skips them.
-    pub(crate) unreadable: BTreeMap<Bytes, Instant>,
     /// The time at which the objects that readers had reported were last read again.
     pub(crate) last_recheck: Option<Instant>,
     /// Objects that this node could not recreate, each with the time of the attempt.

@@ -10,17 +10,14 @@ use crate::{
     Archiver, HistoryError,
     archiver::ArchiveRound,
     free_space::WritePriority,
-    group_state::{GroupArchiverState, has_interval_elapsed, remove_expired},
+    group_state::{GroupArchiverState, has_interval_elapsed},
     own_thread::spawn_on_own_thread,
     proposal::ProposedChange,
 };
 
-/// The time for which an unreadable object is skipped.
-const UNREADABLE_RETRY_INTERVAL: Duration = Duration::from_secs(3_600);
-
 impl Archiver {
     /// Runs at most one worthwhile merge, so that archiving of the group is not delayed further. Unreadable objects are
-    /// skipped for a while and fetched again if possible.
+    /// skipped until they are repaired.
     pub(crate) async fn merge_due(
         &self,
         group: GroupId,
@@ -37,9 +34,9 @@ impl Archiver {
             return Ok(());
         }
         let mut failed = Ok(());
-        let mut merges = self.merge_plan(group, group_state)?.merges.into_iter();
+        let mut merges = self.merge_plan(group)?.merges.into_iter();
         for merge in merges.by_ref() {
-            match self.merge(group, term, merge, group_state).await {
+            match self.merge(group, term, merge).await {
                 Ok(took_effect) => {
                     round.merges += usize::from(took_effect);
                     break;
@@ -57,46 +54,25 @@ impl Archiver {
         failed
     }
 
-    fn merge_plan(
-        &self,
-        group: GroupId,
-        group_state: &mut GroupArchiverState,
-    ) -> Result<MergePlan, HistoryError> {
-        remove_expired(&mut group_state.unreadable, UNREADABLE_RETRY_INTERVAL);
+    fn merge_plan(&self, group: GroupId) -> Result<MergePlan, HistoryError> {
         let manifest = self.partitions.archive_manifest(group)?;
         // Use the log's time instead of a clock, because objects are added to a day as long as it lasts in the log.
         let today = received_date(self.partitions.leader_time(group)?);
         let plan = MergePlan::new(manifest.objects.values(), today, self.options.merge);
-        Ok(plan.excluding(|object| group_state.unreadable.contains_key(&object.path)))
+        Ok(plan.excluding(|object| self.archive.unreadable().contains(object)))
     }
 
     /// Reads the objects to be merged.
     async fn read_inputs(
         &self,
         plan: PlannedMerge,
-        group_state: &mut GroupArchiverState,
     ) -> Result<Vec<(ArchiveObject, Bytes)>, HistoryError> {
         let mut objects = Vec::with_capacity(plan.objects.len());
         for object in plan.objects {
-            let bytes = self.read_or_mark_unreadable(&object, group_state).await?;
+            let bytes = self.archive.get(&object).await?;
             objects.push((object, bytes));
         }
         Ok(objects)
-    }
-
-    /// Reads an object. If it is missing or damaged, it is skipped for a while.
-    pub(crate) async fn read_or_mark_unreadable(
-        &self,
-        object: &ArchiveObject,
-        group_state: &mut GroupArchiverState,
-    ) -> Result<Bytes, HistoryError> {
-        let result = self.archive.get(object).await;
-        if let Err(ArchiveError::Missing { .. } | ArchiveError::Damaged { .. }) = &result {
-            group_state
-                .unreadable
-                .insert(object.path.clone(), Instant::now());
-        }
-        Ok(result?)
     }
 
     async fn merge(
@@ -104,13 +80,12 @@ impl Archiver {
         group: GroupId,
         term: u64,
         plan: PlannedMerge,
-        group_state: &mut GroupArchiverState,
     ) -> Result<bool, HistoryError> {
         let started_at = Instant::now();
         let description = plan.to_string();
         let bytes = plan.objects.iter().map(|object| object.bytes).sum();
         self.check_free_space(WritePriority::Deferrable, bytes)?;
-        let objects = self.read_inputs(plan, group_state).await?;
+        let objects = self.read_inputs(plan).await?;
         let removed = objects.iter().map(|(object, _)| object.path.clone());
         let removed = removed.collect();
         let built = spawn_on_own_thread(move || merge(&objects));

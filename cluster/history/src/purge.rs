@@ -165,9 +165,6 @@ impl Archiver {
             if bytes > ROUND_BYTES_MAX {
                 break;
             }
-            if group_state.unreadable.contains_key(&candidate.object.path) {
-                continue;
-            }
             match self
                 .purge_object(group, term, candidate, group_state, &mut bytes)
                 .await
@@ -227,8 +224,12 @@ impl Archiver {
             group_state.cleared.insert(object.path, cleared);
             return Ok(0);
         }
+        // The object stays a candidate until it is repaired.
+        if self.archive.unreadable().contains(&object) {
+            return Ok(0);
+        }
         *bytes_read += object.bytes;
-        let bytes = self.read_or_mark_unreadable(&object, group_state).await?;
+        let bytes = self.archive.get(&object).await?;
         metrics::counter!("ringtail_archive_removal_read_bytes_total").increment(object.bytes);
         let started_at = Instant::now();
         let path = object.path.clone();

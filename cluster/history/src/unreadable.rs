@@ -38,10 +38,11 @@ impl Archiver {
         let listed = self.partitions.archive_manifest(group)?.objects;
         let unreadable = self.archive.unreadable();
         unreadable.retain(|path| listed.contains_key(path) || group_of(path) != Some(group));
-        let objects = self.unreadable_objects(group)?;
+        let paths = unreadable.paths();
+        let objects: Vec<_> = paths.iter().filter_map(|path| listed.get(path)).collect();
         let is_recheck_due = !objects.is_empty()
             && has_interval_elapsed(&mut group_state.last_recheck, RECHECK_INTERVAL);
-        for object in &objects {
+        for object in objects {
             if !is_recheck_due || self.archive.scrub(object).await.is_err() {
                 self.schedule_repair(object)?;
             }
@@ -49,15 +50,14 @@ impl Archiver {
         Ok(())
     }
 
-    /// Returns the objects in a group's manifest whose last read failed.
-    pub(crate) fn unreadable_objects(
-        &self,
-        group: GroupId,
-    ) -> Result<Vec<ArchiveObject>, HistoryError> {
+    /// Returns the number of objects in a group's manifest whose last read failed.
+    pub(crate) fn unreadable_count(&self, group: GroupId) -> Result<usize, HistoryError> {
         let listed = self.partitions.archive_manifest(group)?.objects;
         let paths = self.archive.unreadable().paths();
-        let objects = paths.iter().filter_map(|path| listed.get(path));
-        Ok(objects.cloned().collect())
+        Ok(paths
+            .iter()
+            .filter(|path| listed.contains_key(*path))
+            .count())
     }
 
     /// Forgets the objects of groups that are not on this node. Peers ask every node for the objects that they lack.
@@ -68,5 +68,5 @@ impl Archiver {
 }
 
 fn group_of(path: &[u8]) -> Option<GroupId> {
-    Some(ObjectPath::parse(str::from_utf8(path).ok()?)?.group)
+    Some(ObjectPath::from_bytes(path)?.group)
 }

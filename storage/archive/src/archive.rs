@@ -26,7 +26,7 @@ use crate::{
     object_writer::BuiltObject,
     retry::{StoreRetryPolicy, lacks_conditional_writes, with_retries},
     scan::FooterCache,
-    unreadable::UnreadableObjects,
+    unreadable::{UnreadableObjects, confirm_damage},
     upload::upload,
 };
 
@@ -305,7 +305,7 @@ impl Archive {
     /// Returns [`ArchiveError::Missing`] or [`ArchiveError::Damaged`], or fails if the store stays unavailable.
     #[boxed]
     pub async fn get(&self, object: &ArchiveObject) -> Result<Bytes, ArchiveError> {
-        let read = self.read_verified(object).await;
+        let read = confirm_damage(|| self.read_verified(object)).await;
         read.inspect(|content| self.record_intact(object, content))
             .inspect_err(|error| self.unreadable.record(object, error))
     }
@@ -314,12 +314,7 @@ impl Archive {
         let path = path_of(object)?;
         self.check_size(path, object.bytes)?;
         let bytes = self.read(path, object.bytes).await?;
-        if let Err(first) = check(object, &bytes) {
-            tracing::warn!(%first, "archive object failed verification, reading it again");
-            let bytes = self.read(path, object.bytes).await?;
-            check(object, &bytes)?;
-            return Ok(bytes);
-        }
+        check(object, &bytes)?;
         Ok(bytes)
     }
 

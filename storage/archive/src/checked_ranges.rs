@@ -11,7 +11,7 @@ use ringtail_proto::stored::ArchiveObject;
 use ringtail_runtime::boxed;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::{Archive, ArchiveError, archive::path_of};
+use crate::{Archive, ArchiveError, archive::path_of, unreadable::confirm_damage};
 
 /// The unit in which parts of an object are read and verified.
 const BLOCK_BYTES: u64 = 32 << 10;
@@ -51,8 +51,10 @@ impl Default for ChecksumCache {
 impl ChecksumCache {
     /// Stores the checksums of an object whose content matches its hash.
     pub(crate) fn insert(&self, object: &ArchiveObject, content: &[u8]) {
-        self.0
-            .insert(object.hash.to_vec(), checksums_of(content).collect());
+        if !self.0.contains_key(object.hash.as_ref()) {
+            self.0
+                .insert(object.hash.to_vec(), checksums_of(content).collect());
+        }
     }
 }
 
@@ -80,10 +82,7 @@ impl Archive {
             .get_or_insert_async(&key, self.read_checksums(object))
             .await?;
         let spans = block_spans(ranges, object.bytes);
-        let mut read = self.read_spans(object, &spans, &checksums).await;
-        if let Err(ArchiveError::Damaged { .. }) = read {
-            read = self.read_spans(object, &spans, &checksums).await;
-        }
+        let read = confirm_damage(|| self.read_spans(object, &spans, &checksums)).await;
         let contents = read.inspect_err(|error| self.unreadable.record(object, error))?;
         let slice = |range: &Range<u64>| {
             if range.is_empty() {
@@ -117,12 +116,9 @@ impl Archive {
         Ok(contents)
     }
 
-    /// Verifies a whole object and returns its checksums. A mismatch is confirmed by a second read.
+    /// Verifies a whole object and returns its checksums.
     async fn read_checksums(&self, object: &ArchiveObject) -> Result<BlockChecksums, ArchiveError> {
-        let mut read = self.read_checksums_once(object).await;
-        if let Err(ArchiveError::Damaged { .. }) = read {
-            read = self.read_checksums_once(object).await;
-        }
+        let read = confirm_damage(|| self.read_checksums_once(object)).await;
         match &read {
             Ok(_) => self.unreadable.remove(object),
             Err(error) => self.unreadable.record(object, error),

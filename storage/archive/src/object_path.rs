@@ -35,7 +35,13 @@ impl ObjectPath {
     /// Parses the path of a manifest object. Returns `None` if it is not a valid object path.
     #[must_use]
     pub fn from_object(object: &ArchiveObject) -> Option<Self> {
-        Self::parse(std::str::from_utf8(&object.path).ok()?)
+        Self::from_bytes(&object.path)
+    }
+
+    /// Parses a path as the manifest stores it.
+    #[must_use]
+    pub fn from_bytes(path: &[u8]) -> Option<Self> {
+        Self::parse(std::str::from_utf8(path).ok()?)
     }
 
     /// Returns true if both objects may hold rows of the same entries.

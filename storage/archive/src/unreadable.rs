@@ -25,6 +25,12 @@ impl UnreadableObjects {
         self.0.lock().keys().cloned().collect()
     }
 
+    /// Returns true if the last read of the object failed.
+    #[must_use]
+    pub fn contains(&self, object: &ArchiveObject) -> bool {
+        self.0.lock().contains_key(&object.path)
+    }
+
     /// Returns true if the object exists with the wrong content.
     #[must_use]
     pub fn is_damaged(&self, object: &ArchiveObject) -> bool {
@@ -54,4 +60,18 @@ impl UnreadableObjects {
             tracing::error!(%error, "archive: an object is damaged");
         }
     }
+}
+
+/// Reads again if the first read reports damage, because the bytes may have changed only in transit.
+pub(crate) async fn confirm_damage<T, Read>(read: impl Fn() -> Read) -> Result<T, ArchiveError>
+where
+    Read: Future<Output = Result<T, ArchiveError>>,
+{
+    match read().await {
+        Err(error @ ArchiveError::Damaged { .. }) => {
+            tracing::warn!(%error, "archive object failed verification, reading it again");
+        }
+        result => return result,
+    }
+    read().await
 }
