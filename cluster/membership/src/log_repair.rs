@@ -18,7 +18,7 @@ use ringtail_log::{Position, Promises, SegmentLog, Vote};
 use ringtail_metadata::{MetadataView, Node};
 use ringtail_peers::Peers;
 use ringtail_proto::{
-    GroupId, LogIndex, NodeId,
+    GroupId, NodeId,
     wire::peer::{self, GroupLogEnd, LogEndsReply, LogEndsRequest, look_client::LookClient},
 };
 use tokio::time::{Instant, sleep, timeout};
@@ -32,17 +32,12 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Describes this node's log to a peer whose own log is damaged.
 pub fn describe_log(log: &Arc<SegmentLog>, view: &MetadataView, caller: NodeId) -> LogEndsReply {
-    let to_log_id = |position: Position| peer::LogId {
-        term: position.term,
-        node: position.node.0,
-        index: position.index.0,
-    };
     let groups = log.groups().into_iter().map(|group| {
         let log = log.group(group);
         GroupLogEnd {
             group: group.0,
-            last: log.last().map(to_log_id),
-            discarded: log.forgotten().map(to_log_id),
+            last: log.last().map(peer::LogId::from),
+            discarded: log.forgotten().map(peer::LogId::from),
             vote: log.vote().map(|vote| peer::Vote {
                 term: vote.term,
                 node: vote.node.0,
@@ -135,11 +130,6 @@ async fn request(peers: &Peers, node: NodeId) -> Option<LogEndsReply> {
 fn promises<'a>(
     ends: impl Iterator<Item = &'a GroupLogEnd> + Clone,
 ) -> Result<BTreeMap<GroupId, Promises>, MembershipError> {
-    let to_position = |id: peer::LogId| Position {
-        term: id.term,
-        node: NodeId(id.node),
-        index: LogIndex(id.index),
-    };
     let mut groups: BTreeMap<GroupId, Promises> = BTreeMap::new();
     for end in ends.clone() {
         let promises = groups.entry(GroupId(end.group)).or_default();
@@ -151,12 +141,12 @@ fn promises<'a>(
         });
         let votes = promises.vote.into_iter().chain(vote);
         promises.vote = votes.max_by_key(|vote| (vote.term, vote.node));
-        promises.last = promises.last.max(end.last.map(to_position));
+        promises.last = promises.last.max(end.last.map(Position::from));
     }
     for end in ends {
         let last = groups.get(&GroupId(end.group)).and_then(|group| group.last);
         // That peer has discarded entries and counts on getting them from this node.
-        if end.discarded.map(to_position) > last {
+        if end.discarded.map(Position::from) > last {
             return Err(only_copy());
         }
     }

@@ -190,15 +190,23 @@ impl NodeHealthMonitor {
         let ids = |groups: BTreeSet<GroupId>| groups.into_iter().map(|group| group.0).collect();
         VitalsReply {
             unix_ms: self.clock.now().0,
-            is_unfit: self.clock.is_jump_pending() || self.is_unreachable_for_a_peer(),
+            is_unfit: self.is_unfit(),
             damaged_groups: ids(faults.damaged),
             incomplete_groups: ids(faults.incomplete),
             is_storage_full: self.gate.is_storage_full(),
-            is_stopping: self.health.state() >= LifecycleState::Draining,
+            is_stopping: self.is_stopping(),
             erasing_wants_bytes: self.erasure_required_bytes.load(Ordering::Relaxed),
             disk_free_bytes: self.free_space.free_bytes().ok(),
             ..VitalsReply::default()
         }
+    }
+
+    fn is_unfit(&self) -> bool {
+        self.clock.is_jump_pending() || self.is_unreachable_for_a_peer()
+    }
+
+    fn is_stopping(&self) -> bool {
+        self.health.state() >= LifecycleState::Draining
     }
 
     /// Returns `true` if a peer that this node reaches cannot connect to this node.
@@ -272,8 +280,7 @@ impl NodeHealthMonitor {
 
     fn declines_to_lead(&self, node: NodeId) -> bool {
         if node == self.node {
-            let own = self.local_health();
-            return own.is_storage_full || own.is_stopping || own.is_unfit;
+            return self.gate.is_storage_full() || self.is_stopping() || self.is_unfit();
         }
         self.recent_sample(node)
             .is_some_and(|sample| sample.is_storage_full || sample.is_stopping || sample.is_unfit)

@@ -129,12 +129,7 @@ impl ReplicaManager {
     async fn remove_discarded(&self) {
         let closed = &*self.discarded.0.lock() - &self.partitions.hosted();
         for group in closed {
-            match self.remove_group(group).await {
-                Ok(()) => drop(self.discarded.0.lock().remove(&group)),
-                Err(error) => {
-                    tracing::warn!(%group, %error, "failed to delete the data of a damaged replica; will retry");
-                }
-            }
+            self.remove_listed(group, &self.discarded.0).await;
         }
     }
 
@@ -156,11 +151,16 @@ impl ReplicaManager {
             return;
         }
         for group in orphaned.into_iter().filter(is_due) {
-            match self.remove_group(group).await {
-                Ok(()) => drop(self.orphaned.0.lock().remove(&group)),
-                Err(error) => {
-                    tracing::warn!(%group, %error, "failed to delete the data of a removed replica; will retry");
-                }
+            self.remove_listed(group, &self.orphaned.0).await;
+        }
+    }
+
+    /// Deletes a replica's log and rows, and then removes the group from `list`.
+    async fn remove_listed(&self, group: GroupId, list: &Mutex<BTreeSet<GroupId>>) {
+        match self.remove_group(group).await {
+            Ok(()) => drop(list.lock().remove(&group)),
+            Err(error) => {
+                tracing::warn!(%group, %error, "failed to delete the data of a replica; will retry")
             }
         }
     }

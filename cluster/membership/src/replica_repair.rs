@@ -81,10 +81,7 @@ impl ReplicaRepair {
         groups.insert(METADATA_GROUP);
         // The log is read directly, because a discarded replica is closed for a moment. A new replica has acknowledged
         // nothing, so it is complete.
-        let is_complete = |group| {
-            let log = replicas.raft.log().group(group);
-            log.last() >= log.forgotten()
-        };
+        let is_complete = |group| replicas.raft.log().group(group).is_complete();
         let groups = groups.iter().copied();
         ReplicaFaults {
             incomplete: groups.clone().filter(|it| !is_complete(*it)).collect(),

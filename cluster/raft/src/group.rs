@@ -11,7 +11,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::{InitializeError, LinearizableReadError, RaftError as OpenraftError};
 use openraft::{EmptyNode, ReadPolicy};
 use parking_lot::Mutex;
-use ringtail_log::{GroupLog, SegmentLog};
+use ringtail_log::GroupLog;
 use ringtail_proto::{GroupId, LogIndex, NodeId};
 use ringtail_runtime::boxed;
 use ringtail_runtime::trace::TraceParent;
@@ -19,7 +19,6 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
 use crate::applied_state::AppliedState;
-use crate::candidacy::Candidacy;
 use crate::convert;
 use crate::error::RaftError;
 use crate::leader_liveness::LeaderLiveness;
@@ -47,20 +46,14 @@ pub struct Group {
 struct Inner {
     group: GroupId,
     raft: Raft,
-    log: Arc<SegmentLog>,
+    shared: SharedByGroups,
     state: Arc<Mutex<AppliedState>>,
-    options: Arc<RaftOptions>,
     leader_liveness: LeaderLiveness,
-    candidacy: Arc<Candidacy>,
     tail: Arc<Mutex<LogTail>>,
-    spare_bytes: Arc<AtomicU64>,
     /// Limits the number of this group's in-flight proposals.
     proposals: Arc<Semaphore>,
     /// Limits the bytes of this group's in-flight proposals, so that a slow group leaves capacity for the others.
     group_bytes: Arc<Semaphore>,
-    /// Limits the bytes of all groups' in-flight proposals. `None` for the metadata group, which must not wait for the
-    /// others.
-    node_bytes: Option<Arc<Semaphore>>,
 }
 
 /// The metrics of a group at one point in time.
@@ -94,29 +87,19 @@ impl Group {
         tail: Arc<Mutex<LogTail>>,
         shared: SharedByGroups,
     ) -> Self {
-        let SharedByGroups {
-            options,
-            log,
-            candidacy,
-            proposal_bytes,
-            spare_bytes,
-        } = shared;
+        let options = &shared.options;
         let group_bytes = Arc::new(Semaphore::new(options.group_proposal_bytes_max()));
         let proposals = Arc::new(Semaphore::new(options.group_proposals_max));
         Self {
             inner: Arc::new(Inner {
                 group,
                 raft,
-                log,
+                shared,
                 state,
-                options,
                 leader_liveness: LeaderLiveness::default(),
-                candidacy,
                 tail,
-                spare_bytes,
                 proposals,
                 group_bytes,
-                node_bytes: (group != METADATA).then_some(proposal_bytes),
             }),
         }
     }
@@ -130,7 +113,7 @@ impl Group {
     /// Makes this node the group's only member. Does nothing if the group has members.
     #[boxed]
     pub async fn initialize_single(&self) -> Result<(), RaftError> {
-        let node = self.inner.options.node.0;
+        let node = self.inner.shared.options.node.0;
         let members = BTreeMap::from([(node, EmptyNode::default())]);
         match self.inner.raft.initialize(members).await {
             Ok(()) | Err(OpenraftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
@@ -154,7 +137,7 @@ impl Group {
         bytes: Bytes,
         trace: TraceParent,
     ) -> Result<Proposal, RaftError> {
-        if self.inner.log.is_full() {
+        if self.inner.shared.log.is_full() {
             return Err(RaftError::StorageFull);
         }
         self.submit(Command { bytes, trace }).await
@@ -169,7 +152,7 @@ impl Group {
 
     async fn submit(&self, command: Command) -> Result<Proposal, RaftError> {
         let inner = &self.inner;
-        let (bytes, bytes_max) = (command.bytes.len(), inner.options.command_bytes_max);
+        let (bytes, bytes_max) = (command.bytes.len(), inner.shared.options.command_bytes_max);
         if bytes > bytes_max {
             return Err(RaftError::CommandTooLarge { bytes, bytes_max });
         }
@@ -177,9 +160,12 @@ impl Group {
         // Acquire the node's permits last: a task that waits for the group's permits must not hold any of them.
         let proposal = inner.proposals.clone().acquire_owned().await;
         let group_permit = inner.group_bytes.clone().acquire_many_owned(permits).await;
-        let node_permit = match &inner.node_bytes {
-            Some(bytes) => Some(bytes.clone().acquire_many_owned(permits).await),
-            None => None,
+        // The metadata group must not wait for the others.
+        let node_permit = if inner.group == METADATA {
+            None
+        } else {
+            let node_bytes = inner.shared.proposal_bytes.clone();
+            Some(node_bytes.acquire_many_owned(permits).await)
         };
         let acquired_permits = (proposal, group_permit, node_permit);
         let (proposal, responder) = Proposal::new(inner.group, acquired_permits);
@@ -379,7 +365,7 @@ impl Group {
     ///
     /// Queries the Raft state directly, because the metrics do not contain the membership right after startup.
     pub(crate) async fn is_single_voter(&self) -> Result<bool, RaftError> {
-        let node = self.inner.options.node.0;
+        let node = self.inner.shared.options.node.0;
         let result = self.inner.raft.with_raft_state(move |state| {
             let members = state.membership_state.effective();
             members.voter_ids().eq([node])
@@ -400,7 +386,7 @@ impl Group {
     }
 
     pub(crate) fn log(&self) -> GroupLog {
-        self.inner.log.group(self.inner.group)
+        self.inner.shared.log.group(self.inner.group)
     }
 
     pub(crate) fn tail(&self) -> &Mutex<LogTail> {
@@ -408,35 +394,27 @@ impl Group {
     }
 
     pub(crate) fn options(&self) -> &RaftOptions {
-        &self.inner.options
+        &self.inner.shared.options
     }
 
     pub(crate) fn spare_bytes(&self) -> &AtomicU64 {
-        &self.inner.spare_bytes
+        &self.inner.shared.spare_bytes
     }
 
     /// Returns the id of this node.
     #[must_use]
     pub fn node(&self) -> NodeId {
-        self.inner.options.node
+        self.inner.shared.options.node
     }
 
     /// Returns true if this node has withdrawn its candidacy and will not become the leader, even by a transfer.
     pub(crate) fn has_withdrawn(&self) -> bool {
-        self.inner.candidacy.is_withdrawn()
-    }
-
-    /// Returns false while this replica lacks entries that it may have acknowledged before its log was discarded. Until
-    /// then, its log is no valid basis for a vote, for itself or for others.
-    #[must_use]
-    pub fn is_complete(&self) -> bool {
-        let log = self.log();
-        log.last() >= log.forgotten()
+        self.inner.shared.candidacy.is_withdrawn()
     }
 
     /// Returns true if this node is allowed to become the leader.
     pub(crate) fn may_lead(&self) -> bool {
-        !self.has_withdrawn() && self.is_complete()
+        !self.has_withdrawn() && self.log().is_complete()
     }
 
     /// Enables openraft's election timeout if this node is allowed to lead, and disables it otherwise.
@@ -470,7 +448,7 @@ impl Group {
 
     /// Builds a `Stopped` error. Prefers the log's own error, which is more specific than openraft's.
     pub(crate) fn stopped_error(&self, cause: impl ToString) -> RaftError {
-        let cause = match self.inner.log.failure() {
+        let cause = match self.inner.shared.log.failure() {
             Some(error) => error.to_string(),
             None => cause.to_string(),
         };

@@ -50,6 +50,7 @@ pub(crate) struct SharedByGroups {
     pub(crate) options: Arc<RaftOptions>,
     pub(crate) log: Arc<SegmentLog>,
     pub(crate) candidacy: Arc<Candidacy>,
+    /// Limits the bytes of all partitions' in-flight proposals.
     pub(crate) proposal_bytes: Arc<Semaphore>,
     /// See [`RaftNode::set_spare_bytes`].
     pub(crate) spare_bytes: Arc<AtomicU64>,

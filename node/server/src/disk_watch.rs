@@ -72,38 +72,41 @@ pub(crate) fn watch(
 ) {
     jobs.call_every("disk watch", INTERVAL, move || {
         let reserve_bytes = reserve_bytes.max(store.required_bytes());
-        update_gate(&*free_space, &gate, reserve_bytes);
-        if let Ok(free_bytes) = free_space.free_bytes() {
+        if let Some(free_bytes) = update_gate(&*free_space, &gate, reserve_bytes) {
             raft.set_spare_bytes(free_bytes.saturating_sub(reserve_bytes));
         }
     });
 }
 
-/// Updates the ingest gate from the free disk space. Reopening requires 10% more than the reserve, so that the gate
-/// does not flap.
-pub(crate) fn update_gate(free_space: &dyn FreeSpace, gate: &IngestGate, reserve_bytes: u64) {
+/// Updates the ingest gate from the free disk space, and returns that space if it is known. Reopening requires 10% more
+/// than the reserve, so that the gate does not flap.
+pub(crate) fn update_gate(
+    free_space: &dyn FreeSpace,
+    gate: &IngestGate,
+    reserve_bytes: u64,
+) -> Option<u64> {
     let was_full = gate.is_storage_full();
     let needed = if was_full {
         reserve_bytes + reserve_bytes / 10
     } else {
         reserve_bytes
     };
-    match free_space.free_bytes() {
-        Ok(bytes) => {
-            let is_full = bytes < needed;
-            metrics::gauge!("ringtail_disk_free_bytes").set(bytes as f64);
-            if is_full != was_full {
-                tracing::warn!(
-                    bytes,
-                    reserve_bytes,
-                    is_full,
-                    "free disk space crossed the reserve"
-                );
-                gate.set_storage_full(is_full);
-            }
-        }
-        Err(error) => tracing::error!(%error, "free disk space is unknown"),
+    let bytes = free_space
+        .free_bytes()
+        .inspect_err(|error| tracing::error!(%error, "free disk space is unknown"))
+        .ok()?;
+    let is_full = bytes < needed;
+    metrics::gauge!("ringtail_disk_free_bytes").set(bytes as f64);
+    if is_full != was_full {
+        tracing::warn!(
+            bytes,
+            reserve_bytes,
+            is_full,
+            "free disk space crossed the reserve"
+        );
+        gate.set_storage_full(is_full);
     }
+    Some(bytes)
 }
 
 #[cfg(test)]

@@ -3306,7 +3306,7 @@ pub struct VitalsReply {
     /// The groups whose rows are damaged on the node.
     #[prost(uint32, repeated, tag = "12")]
     pub damaged_groups: ::prost::alloc::vec::Vec<u32>,
-    /// The groups whose replica on the node is not open or lacks entries that it once acknowledged.
+    /// The groups whose replica on the node lacks entries that it once acknowledged.
     #[prost(uint32, repeated, tag = "13")]
     pub incomplete_groups: ::prost::alloc::vec::Vec<u32>,
     /// Whether the node should not lead, because its clock has jumped or a peer cannot connect to it.

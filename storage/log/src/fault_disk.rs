@@ -228,6 +228,23 @@ impl FaultDisk {
     pub fn files(&self) -> Vec<PathBuf> {
         self.state.lock().names.keys().cloned().collect()
     }
+
+    /// Returns the content of all files.
+    #[must_use]
+    pub fn contents(&self) -> BTreeMap<PathBuf, Vec<u8>> {
+        let read = |path: PathBuf| (path.clone(), self.read(&path).expect("the file is listed"));
+        self.files().into_iter().map(read).collect()
+    }
+
+    /// Returns a disk without faults that durably holds the same files.
+    #[must_use]
+    pub fn copy(&self) -> Self {
+        let copy = Self::new();
+        for (path, bytes) in self.contents() {
+            copy.overwrite(&path, bytes);
+        }
+        copy
+    }
 }
 
 impl DiskState {

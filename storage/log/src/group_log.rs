@@ -298,6 +298,13 @@ impl GroupLog {
         self.state.lock().forgotten
     }
 
+    /// Returns false if the log lacks entries that this node may have acknowledged before the log was discarded. Such a
+    /// log must not be used to request or grant a vote.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        self.last() >= self.forgotten()
+    }
+
     /// Returns the position up to which entries were purged.
     #[must_use]
     pub fn purged(&self) -> Option<Position> {

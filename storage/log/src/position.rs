@@ -3,7 +3,7 @@
 use std::fmt;
 
 use bytes::Bytes;
-use ringtail_proto::{LogIndex, NodeId};
+use ringtail_proto::{LogIndex, NodeId, wire::peer};
 
 /// The index of an entry in its group's log, and the leader that proposed it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -28,6 +28,26 @@ impl Position {
 impl fmt::Display for Position {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}@T{}-N{}", self.index, self.term, self.node)
+    }
+}
+
+impl From<peer::LogId> for Position {
+    fn from(id: peer::LogId) -> Self {
+        Self {
+            term: id.term,
+            node: NodeId(id.node),
+            index: LogIndex(id.index),
+        }
+    }
+}
+
+impl From<Position> for peer::LogId {
+    fn from(position: Position) -> Self {
+        Self {
+            term: position.term,
+            node: position.node.0,
+            index: position.index.0,
+        }
     }
 }
 

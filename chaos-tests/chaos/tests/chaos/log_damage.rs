@@ -4,22 +4,17 @@
 use std::{
     fs::{self, OpenOptions},
     io::Write,
-    path::{Path, PathBuf},
+    path::Path,
 };
 
 use ringtail_chaos::steady::BaselineSite;
-use ringtail_harness::process::{TestNodeOptions, WorkloadNode};
+use ringtail_harness::{
+    data_files::newest_segment,
+    process::{TestNodeOptions, WorkloadNode},
+};
 
 /// The exit code for a data directory that cannot be used.
 const DATA_DIRECTORY_EXIT_CODE: Option<i32> = Some(5);
-
-fn newest_segment(data_dir: &Path) -> PathBuf {
-    let names = fs::read_dir(data_dir.join("log"))
-        .unwrap()
-        .map(|entry| entry.unwrap().path());
-    let is_segment = |path: &PathBuf| path.extension().is_some_and(|end| end == "segment");
-    names.filter(is_segment).max().unwrap()
-}
 
 fn append(path: &Path, bytes: &[u8]) {
     OpenOptions::new()
@@ -40,7 +35,7 @@ async fn any_torn_tail_is_truncated_without_losing_acknowledged_events() {
     for kind in ["zeros", "garbage", "half a record", "one byte"] {
         baseline.send(&node, 20).await.unwrap();
         let options = node.kill().await.unwrap();
-        let segment = newest_segment(&options.data_dir);
+        let segment = newest_segment(&options.data_dir).unwrap();
         let whole = fs::read(&segment).unwrap();
         match kind {
             "zeros" => append(&segment, &[0; 5000]),
@@ -73,7 +68,7 @@ async fn damage_below_the_durable_mark_is_rejected_and_reported() {
         .unwrap();
     baseline.send(&node, 20).await.unwrap();
     let options = node.kill().await.unwrap();
-    let segment = newest_segment(&options.data_dir);
+    let segment = newest_segment(&options.data_dir).unwrap();
     let good = fs::read(&segment).unwrap();
     for position in [good.len() / 3, 40, 2] {
         let mut bad = good.clone();
@@ -113,7 +108,7 @@ async fn log_without_its_segments_is_rejected() {
     baseline.send(&node, 20).await.unwrap();
     // A graceful shutdown leaves a checkpoint that refers to log entries.
     let options = node.terminate().await.unwrap();
-    fs::remove_file(newest_segment(&options.data_dir)).unwrap();
+    fs::remove_file(newest_segment(&options.data_dir).unwrap()).unwrap();
     let rejection = options.start_expecting_failure().await.unwrap();
     assert_eq!(
         rejection.status.code(),

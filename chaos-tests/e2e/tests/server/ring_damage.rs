@@ -9,6 +9,7 @@ use std::{
 use anyhow::ensure;
 use reqwest::Method;
 use ringtail_checkpoint::{CheckpointStore as _, EmbeddedOptions, EmbeddedStore};
+use ringtail_harness::data_files::newest_segment;
 use ringtail_proto::GroupId;
 use serde_json::{Value, json};
 
@@ -42,7 +43,7 @@ fn files(folder: &Path, part: &str) -> Vec<PathBuf> {
 }
 
 fn remove_newest_segment(data: &Path) {
-    fs::remove_file(files(&data.join("log"), ".segment").last().unwrap()).unwrap();
+    fs::remove_file(newest_segment(data).unwrap()).unwrap();
 }
 
 fn flip_bit(file: &Path, place: usize) {

@@ -3,7 +3,6 @@
 use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult};
 use ringtail_log as log;
 use ringtail_proto::wire::peer;
-use ringtail_proto::{LogIndex, NodeId};
 use ringtail_runtime::trace::TraceParent;
 
 use crate::convert;
@@ -39,23 +38,11 @@ pub(crate) fn to_vote(vote: Option<peer::Vote>) -> Result<Vote, RaftError> {
 }
 
 pub(crate) fn from_log_id(id: &LogId) -> peer::LogId {
-    peer::LogId {
-        term: id.leader_id.term,
-        node: id.leader_id.node_id,
-        index: id.index,
-    }
+    convert::stored_position(id).into()
 }
 
 pub(crate) fn to_log_id(id: peer::LogId) -> LogId {
-    convert::log_id(stored_position(id))
-}
-
-fn stored_position(id: peer::LogId) -> log::Position {
-    log::Position {
-        term: id.term,
-        node: NodeId(id.node),
-        index: LogIndex(id.index),
-    }
+    convert::log_id(id.into())
 }
 
 pub(super) fn from_append(
@@ -107,7 +94,7 @@ pub(super) fn to_append(
         let tag =
             u8::try_from(entry.kind).map_err(|_| malformed("an entry has an invalid kind"))?;
         let mut converted = convert::entry(log::GroupLogEntry {
-            position: stored_position(id),
+            position: id.into(),
             tag,
             payload: entry.body,
         })?;

@@ -174,7 +174,7 @@ async fn log_with_a_conflicting_tail_is_aligned_with_the_rows() {
     apply_range(&group, 0..3).await;
     node.shutdown().await.unwrap();
     // Simulate a disk that still has an uncommitted tail when the process exits.
-    let outdated = copy_disk(&disk);
+    let outdated = disk.copy();
     let log = open_log(&outdated);
     let last = log.group(GROUP).last().unwrap();
     let tail = (1..20).map(|number| ringtail_log::GroupLogEntry {

@@ -307,7 +307,7 @@ async fn follower_on_an_old_disk_copy_does_not_crash_the_leader() {
     ring.transfer_leadership_to(1).await;
     apply_range(ring.group(1), 0..5).await;
     ring.wait_until_all_applied(1).await;
-    let copy = copy_disk(&ring.nodes[&3].disk);
+    let copy = ring.nodes[&3].disk.copy();
     apply_range(ring.group(1), 5..50).await;
     ring.wait_until_all_applied(1).await;
     ring.kill(3).await;

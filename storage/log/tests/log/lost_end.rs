@@ -14,20 +14,7 @@ fn killed_disk(entries: u64) -> FaultDisk {
     let (log, _) = open(&disk);
     append_range(&group(&log, 1), 0..entries);
     wait_for_writer(&log);
-    copy_of(&disk)
-}
-
-fn contents(disk: &FaultDisk) -> BTreeMap<PathBuf, Vec<u8>> {
-    let read = |path: PathBuf| (path.clone(), disk.read(&path).unwrap());
-    disk.files().into_iter().map(read).collect()
-}
-
-fn copy_of(disk: &FaultDisk) -> FaultDisk {
-    let copy = FaultDisk::new();
-    for (path, bytes) in contents(disk) {
-        copy.overwrite(&path, bytes);
-    }
-    copy
+    disk.copy()
 }
 
 fn newest_segment(disk: &FaultDisk) -> PathBuf {
@@ -35,10 +22,10 @@ fn newest_segment(disk: &FaultDisk) -> PathBuf {
 }
 
 fn assert_rejected_unchanged(disk: &FaultDisk) {
-    let before = contents(disk);
+    let before = disk.contents();
     let error = open_error(disk);
     assert!(error.is_damage(), "{error}");
-    assert!(contents(disk) == before, "a failed open changed a file");
+    assert!(disk.contents() == before, "a failed open changed a file");
 }
 
 #[test]
@@ -82,7 +69,7 @@ fn intact_log_opens_if_its_end_file_is_damaged_missing_or_behind() {
         variants.last_mut().unwrap()[byte] ^= 0x40;
     }
     for content in variants {
-        let copy = copy_of(&disk);
+        let copy = disk.copy();
         copy.overwrite(&path, content);
         assert_holds(&group(&open(&copy).0, 1), 0..60);
     }

@@ -1,11 +1,12 @@
 //! A node whose log loses acknowledged entries while it is down.
 
-use std::{fs, path::PathBuf};
+use std::fs;
 
 use anyhow::Context as _;
 use async_trait::async_trait;
 use rand::Rng as _;
 use rand_chacha::ChaCha8Rng;
+use ringtail_harness::data_files::newest_segment;
 
 use super::{RingFault, TestRing, pick};
 
@@ -44,13 +45,7 @@ impl RingFault for DamagedLog {
     async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let victim = pick(&ring.slots(), self.number)?;
         ring.kill(victim).await?;
-        let entries = fs::read_dir(ring.member(victim)?.options.data_dir.join("log"))?;
-        let paths = entries.flatten().map(|entry| entry.path());
-        let is_segment = |path: &PathBuf| path.extension().is_some_and(|end| end == "segment");
-        let segment = paths
-            .filter(is_segment)
-            .max()
-            .context("the log has no segment")?;
+        let segment = newest_segment(&ring.member(victim)?.options.data_dir)?;
         let mut content = fs::read(&segment)?;
         let place = (content.len() as f64 * self.place) as usize;
         match self.damage {

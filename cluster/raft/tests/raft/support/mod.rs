@@ -236,15 +236,6 @@ fn number(bytes: &[u8]) -> u64 {
     u64::from_be_bytes(bytes.try_into().unwrap())
 }
 
-/// Returns a new disk with the same files.
-pub(crate) fn copy_disk(disk: &FaultDisk) -> FaultDisk {
-    let copy = FaultDisk::new();
-    for path in disk.files() {
-        copy.overwrite(&path, disk.read(&path).unwrap());
-    }
-    copy
-}
-
 pub(crate) fn open_log(disk: &FaultDisk) -> Arc<SegmentLog> {
     let options = LogOptions {
         segment_bytes_max: 8192,

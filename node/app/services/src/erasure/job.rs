@@ -25,7 +25,7 @@ use ringtail_membership::{NodeHealthMonitor, ReplicaManager};
 use ringtail_metadata::{Actor, Erasure, ErasureId, Metadata, MetadataCommand, MetadataError};
 use ringtail_partition::{PartitionError, Partitions};
 use ringtail_proto::{LogIndex, NodeId, SiteId};
-use ringtail_raft::RaftNode;
+use ringtail_raft::{RaftError, RaftNode};
 use ringtail_router::{RouteError, Router};
 use ringtail_runtime::Clock;
 use tokio::{sync::Semaphore, task::JoinSet};
@@ -138,6 +138,8 @@ pub(crate) enum ErasureError {
     Rules(#[from] RuleSetError),
     #[error(transparent)]
     Log(#[from] LogError),
+    #[error(transparent)]
+    Raft(#[from] RaftError),
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]

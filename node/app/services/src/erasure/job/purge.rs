@@ -293,10 +293,7 @@ impl ErasureJob {
         });
         if has_closed_early || !due.is_empty() {
             // A tail that is kept for another member may contain the subject.
-            self.raft
-                .purge_tails()
-                .await
-                .map_err(|_| ErasureError::Stopping)?;
+            self.raft.purge_tails().await?;
         }
         let is_new = |erasure: &&Arc<Erasure>| {
             let segments = self.residue.segments.lock();
