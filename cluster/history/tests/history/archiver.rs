@@ -479,7 +479,30 @@ async fn archive_batches_respect_the_event_limit_and_cover_all_events() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn unreadable_object_is_fetched_again_and_does_not_block_merges() {
+async fn lost_object_does_not_block_merges() {
+    let ring = Ring::new(tidy());
+    let (node, _bucket) = ring.bootstrap_with_bucket().await;
+    node.submit(1..2).await;
+    node.archive_all().await;
+    let lost = node.objects().into_keys().next().unwrap();
+    node.archive
+        .delete(str::from_utf8(&lost).unwrap())
+        .await
+        .unwrap();
+    for visitor in 2..4 {
+        node.submit(visitor..visitor + 1).await;
+        node.archive_all().await;
+    }
+    wait_until("the other objects are merged", async || {
+        node.archiver.run_once(false).await;
+        node.objects().len() == 2
+    })
+    .await;
+    assert!(node.objects().contains_key(&lost));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn object_that_a_merge_cannot_read_is_fetched_again_and_merged() {
     let ring = Ring::new(tidy());
     let [first, second, third] = ring.bootstrap_three().await;
     // There are too few objects for a merge while the day lasts.
@@ -506,16 +529,10 @@ async fn unreadable_object_is_fetched_again_and_does_not_block_merges() {
         first.submit(visitor..visitor + 1).await;
         first.archive_all().await;
     }
-    wait_until(
-        "the other objects are merged and the damaged one is repaired",
-        async || {
-            first.archiver.run_once(false).await;
-            let objects = first.objects();
-            let is_repaired = fs::read(file(&first, &damaged)).is_ok_and(|bytes| bytes == good);
-            let is_unmerged = objects.contains_key(&damaged.path);
-            is_repaired && is_unmerged && objects.len() == 2
-        },
-    )
+    wait_until("all objects are merged", async || {
+        first.archiver.run_once(false).await;
+        first.objects().len() == 1
+    })
     .await;
     first.assert_archived(1..4).await;
     drop((second, third));

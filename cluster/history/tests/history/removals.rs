@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use ringtail_archive::{Archive, ArchiveOptions, IndexKey, StoreLocation};
+use ringtail_archive::IndexKey;
 use ringtail_history::{Removal, RemovedRows};
 use ringtail_proto::{LogIndex, SiteId, UnixMillis, VisitorId, subject_hash};
 
 use crate::support::{
     GROUP, Ring, RingNode, eager,
-    faults::{FaultStore, StoreFault},
+    faults::{ALWAYS, StoreFault},
     wait_until,
 };
 
@@ -56,17 +56,6 @@ fn counts_except(
     let all = sites.flat_map(|site| visitors.clone().map(move |visitor| (site, visitor)));
     let left = all.filter(|row| !gone.contains(row));
     left.map(|row| (row, 2)).collect()
-}
-
-async fn node_with_bucket(ring: &Ring) -> (RingNode, FaultStore) {
-    let store = FaultStore::new();
-    let options = ArchiveOptions::new(StoreLocation::parse("s3://bucket").unwrap());
-    let archive = Archive::open_store(Arc::new(store.clone()), options, "ring");
-    let node = ring
-        .start_with_archive(1, &[GROUP], archive.await.unwrap())
-        .await;
-    node.initialize().await;
-    (node, store)
 }
 
 async fn archive_each(node: &RingNode, visitors: std::ops::Range<u64>) {
@@ -118,7 +107,7 @@ async fn visitor_is_removed_from_all_nodes_including_later_events_under_a_new_le
 #[tokio::test(flavor = "multi_thread")]
 async fn expired_rows_are_removed_incrementally_without_rereading_objects() {
     let ring = Ring::new(eager());
-    let (node, store) = node_with_bucket(&ring).await;
+    let (node, store) = ring.bootstrap_with_bucket().await;
     archive_each(&node, 1..6).await;
     let site = node.sites()[0];
     for (before, gone) in [
@@ -164,7 +153,7 @@ async fn expired_rows_are_removed_incrementally_without_rereading_objects() {
 #[tokio::test(flavor = "multi_thread")]
 async fn damaged_object_does_not_delay_a_removal_that_its_index_rules_out() {
     let ring = Ring::new(eager());
-    let (node, store) = node_with_bucket(&ring).await;
+    let (node, store) = ring.bootstrap_with_bucket().await;
     archive_each(&node, 5..6).await;
     let site = SiteId(node.sites()[0]);
     let is_complete = async |visitor| {
@@ -182,7 +171,7 @@ async fn damaged_object_does_not_delay_a_removal_that_its_index_rules_out() {
     };
     let object = node.objects().into_values().next().unwrap();
     // The archiver reads a reported object again at once, and then not for a while.
-    store.set(StoreFault::Altered, u64::MAX);
+    store.set(StoreFault::Altered, ALWAYS);
     node.archive.get(&object).await.unwrap_err();
     node.archiver.run_once(false).await;
     store.set(StoreFault::Altered, 0);

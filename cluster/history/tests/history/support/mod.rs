@@ -165,6 +165,18 @@ pub(crate) struct RingNode {
 }
 
 impl Ring {
+    /// Starts a single node whose archive is in the returned bucket.
+    pub(crate) async fn bootstrap_with_bucket(&self) -> (RingNode, faults::FaultStore) {
+        let store = faults::FaultStore::new();
+        let options = ArchiveOptions::new(StoreLocation::parse("s3://bucket").unwrap());
+        let archive = Archive::open_store(Arc::new(store.clone()), options, "ring");
+        let node = self
+            .start_with_archive(1, &[GROUP], archive.await.unwrap())
+            .await;
+        node.initialize().await;
+        (node, store)
+    }
+
     pub(crate) fn new(options: HistoryOptions) -> Self {
         Self {
             directory: tempfile::tempdir().unwrap(),
