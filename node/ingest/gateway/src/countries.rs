@@ -12,8 +12,10 @@ use serde::Deserialize;
 
 const COMPRESSED_DATABASE: &[u8] = include_bytes!("../data/countries/dbip-country.mmdb.zst");
 
-static DATABASE: LazyLock<Vec<u8>> = LazyLock::new(|| {
-    zstd::decode_all(COMPRESSED_DATABASE).expect("the database is compiled in and tested")
+static DATABASE: LazyLock<Reader<Vec<u8>>> = LazyLock::new(|| {
+    let bytes = zstd::decode_all(COMPRESSED_DATABASE).ok();
+    let reader = bytes.and_then(|bytes| Reader::from_source(bytes).ok());
+    reader.expect("the database is compiled in and tested")
 });
 
 #[derive(Deserialize)]
@@ -23,7 +25,6 @@ struct CountryRecord<'a> {
 
 /// Looks up countries. All events from a country share one [`Geo`].
 pub(crate) struct Countries {
-    database: Reader<&'static [u8]>,
     places: RwLock<Vec<(Text, Arc<Geo>)>>,
     unknown: Arc<Geo>,
 }
@@ -31,11 +32,14 @@ pub(crate) struct Countries {
 impl Countries {
     pub(crate) fn new() -> Self {
         Self {
-            database: Reader::from_source(DATABASE.as_slice())
-                .expect("the database is compiled in and tested"),
             places: RwLock::new(Vec::new()),
             unknown: Arc::new(Geo::default()),
         }
+    }
+
+    /// Decompresses the database, which takes some time.
+    pub(crate) fn warm_up() {
+        LazyLock::force(&DATABASE);
     }
 
     /// Returns the value for an unknown location.
@@ -45,7 +49,7 @@ impl Countries {
 
     /// Returns the country of an address, or the unknown location for private and unlisted addresses.
     pub(crate) fn place(&self, address: IpAddr) -> Arc<Geo> {
-        let found = self.database.lookup(address).ok();
+        let found = DATABASE.lookup(address).ok();
         let row = found.and_then(|found| found.decode::<CountryRecord<'_>>().ok().flatten());
         match row {
             Some(row) => self.intern(row.country_code),

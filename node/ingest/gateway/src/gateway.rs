@@ -11,6 +11,7 @@ use crate::{
     CityDatabase, CountRequests, IgnoredEvents, Rate,
     agents::AgentKind,
     batch::EnrichedBatch,
+    countries::Countries,
     enricher::{EnrichMode, Enricher},
     error::CollectError,
     hit::Hit,
@@ -95,10 +96,11 @@ impl Gateway {
         &self.enricher.settings
     }
 
-    /// Loads the rules, which takes a few hundred milliseconds that would otherwise delay the first event. Run it on a
-    /// separate thread at startup; nothing needs to wait for it.
+    /// Loads the rules and countries, which takes a few hundred milliseconds that would otherwise delay the first event.
+    /// Run it on a separate thread at startup; nothing needs to wait for it.
     pub fn warm_up(&self) {
         let enricher = &self.enricher;
+        Countries::warm_up();
         enricher.sources.warm_up();
         enricher.agents.warm_up();
     }

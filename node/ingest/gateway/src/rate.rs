@@ -2,7 +2,10 @@
 
 use std::{
     net::IpAddr,
-    sync::atomic::{AtomicI64, Ordering},
+    sync::{
+        LazyLock,
+        atomic::{AtomicI64, Ordering},
+    },
 };
 
 use ringtail_proto::UnixMillis;
@@ -91,7 +94,8 @@ impl RateBucket {
 /// Two keys that hash to the same slot share its limit. The seed is secret, so a client cannot target a slot.
 #[derive(Debug)]
 pub struct BucketTable {
-    slots: Box<[RateBucket]>,
+    /// Allocated on first use, because many tables stay unused.
+    slots: LazyLock<Box<[RateBucket]>>,
     seed: u64,
 }
 
@@ -103,7 +107,7 @@ impl BucketTable {
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
-            slots: (0..Self::SLOTS).map(|_| RateBucket::default()).collect(),
+            slots: LazyLock::new(|| (0..Self::SLOTS).map(|_| RateBucket::default()).collect()),
             seed,
         }
     }

@@ -38,9 +38,12 @@ impl RunningNode {
             tracing::warn!(%error, "cannot deliver pending settings; will retry");
         }
         ensure_admin_token(&self.metadata, data, &self.actor).await?;
-        let gateway = Arc::clone(&self.gateway);
-        // Load rules and databases concurrently with the first requests, which wait only for the parts they need.
-        tokio::task::spawn_blocking(move || gateway.warm_up());
+        // Load rules and databases concurrently with the first requests, which wait only for the parts they need. An
+        // unoptimized build loads them on first use, because most nodes in tests never need them.
+        if !cfg!(debug_assertions) {
+            let gateway = Arc::clone(&self.gateway);
+            tokio::task::spawn_blocking(move || gateway.warm_up());
+        }
         self.health.advance(LifecycleState::Ready);
         self.grpc_health
             .set_serving::<CollectorServer<CollectorService>>()
