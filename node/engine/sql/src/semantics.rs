@@ -24,6 +24,7 @@ mod time_types;
 pub(crate) mod times;
 pub(crate) mod to_char;
 mod window_keys;
+mod year_range;
 
 use std::sync::Arc;
 

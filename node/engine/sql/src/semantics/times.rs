@@ -24,6 +24,7 @@ use super::{
     function::{self, Function, convert, exactly, invalid, map, map_pairs, strings},
     intervals::{self, DAY_NANOS, INTERVAL, intervals},
     scope::Scope,
+    year_range,
 };
 use crate::casts::zone_of;
 
@@ -131,7 +132,7 @@ fn date_part(call: &mut ScalarFunction, scope: &Scope<'_>) -> Option<Expr> {
             1_000_000,
         ),
         _ if is_interval => intervals::WHOLE_PART.call(vec![lit(name), take(value)]),
-        _ => return None,
+        _ => year_range::checked(Arc::clone(&call.func)).call(take(&mut call.args)),
     })
 }
 
