@@ -39,12 +39,35 @@ impl Server {
             cassandra: LocalCassandra::start(&options.with("auto_snapshot", "false"))?,
             runtime: Runtime::new()?,
         };
+        server.runtime.block_on(server.wait_for_gossip())?;
         server.runtime.block_on(init(
             &server.options(),
             &Replication::Everywhere(nodes),
             CLUSTER,
         ))?;
         Ok(server)
+    }
+
+    /// Waits until every server knows all the others. A server responds to CQL before it does.
+    async fn wait_for_gossip(&self) -> anyhow::Result<()> {
+        let (addresses, started) = (self.cassandra.addresses(), Instant::now());
+        for address in &addresses {
+            // A new session gets its list of servers from the one that it is given.
+            let builder = SessionBuilder::new().known_node_addr(*address);
+            loop {
+                let session = builder.build().await;
+                let known = session.map(|it| it.get_cluster_state().get_nodes_info().len());
+                if known.as_ref().is_ok_and(|known| *known == addresses.len()) {
+                    break;
+                }
+                anyhow::ensure!(
+                    started.elapsed() < TIMEOUT,
+                    "{address} knows {known:?} servers"
+                );
+                tokio::time::sleep(Duration::from_millis(200)).await;
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn options(&self) -> CassandraOptions {
