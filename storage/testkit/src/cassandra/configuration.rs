@@ -1,10 +1,6 @@
 //! The configuration files and JVM arguments of a node.
 
-use std::{
-    collections::BTreeMap,
-    net::{IpAddr, SocketAddr},
-    path::Path,
-};
+use std::{collections::BTreeMap, net::SocketAddr, path::Path};
 
 /// JDK internals that Cassandra needs and Java 17 hides by default. Without them it exits immediately.
 const EXPORTS: [&str; 3] = ["sun.nio.ch", "jdk.internal.misc", "jdk.internal.ref"];
@@ -32,8 +28,8 @@ pub(crate) struct NodeTopology {
     pub(crate) native: SocketAddr,
     /// The port for communication between nodes, the same on all addresses.
     pub(crate) storage_port: u16,
-    /// The address of the first node.
-    pub(crate) seed: IpAddr,
+    /// All nodes of the cluster. A node that is not a seed exits if no peer answers within seconds of its start.
+    pub(crate) seeds: Vec<SocketAddr>,
     /// The node's initial token, set when all nodes start concurrently.
     pub(crate) token: Option<i64>,
 }
@@ -70,8 +66,8 @@ pub(crate) fn yaml(
     set(
         "seed_provider",
         format!(
-            "[ {{ class_name: org.apache.cassandra.locator.SimpleSeedProvider, parameters: [ {{ seeds: \"{}:{}\" }} ] }} ]",
-            topology.seed, topology.storage_port
+            "[ {{ class_name: org.apache.cassandra.locator.SimpleSeedProvider, parameters: [ {{ seeds: \"{}\" }} ] }} ]",
+            Vec::from_iter(topology.seeds.iter().map(ToString::to_string)).join(",")
         ),
     );
     if let Some(token) = topology.token {
@@ -118,7 +114,7 @@ pub(crate) fn arguments(folder: &Path, jars: &Path, heap_megabytes: Option<u32>)
 
 #[cfg(test)]
 mod tests {
-    use std::net::Ipv4Addr;
+    use std::net::{IpAddr, Ipv4Addr};
 
     use super::*;
 
@@ -128,7 +124,7 @@ mod tests {
         let topology = NodeTopology {
             native: SocketAddr::new(address, 9042),
             storage_port: 9043,
-            seed: address,
+            seeds: vec![SocketAddr::new(address, 9043)],
             token: None,
         };
         let settings = [("commitlog_sync", "periodic"), ("new_setting", "1ms")]

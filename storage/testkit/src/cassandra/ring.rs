@@ -150,10 +150,12 @@ impl LocalCassandra {
 }
 
 fn topology(first: SocketAddr, number: usize, nodes: usize) -> NodeTopology {
+    let storage_port = first.port().wrapping_add(1);
+    let seed = |number| SocketAddr::new(nth_address(first, number).ip(), storage_port);
     NodeTopology {
         native: nth_address(first, number),
-        storage_port: first.port().wrapping_add(1),
-        seed: first.ip(),
+        storage_port,
+        seeds: (0..nodes).map(seed).collect(),
         token: THIRDS
             .get(number)
             .copied()
@@ -201,7 +203,10 @@ mod tests {
         let third = topology(first, 2, 3);
         assert_eq!(third.native.to_string(), "127.3.4.3:9042");
         assert_eq!(third.storage_port, 9043);
-        assert_eq!(third.seed.to_string(), "127.3.4.1");
+        assert_eq!(
+            format!("{:?}", third.seeds),
+            "[127.3.4.1:9043, 127.3.4.2:9043, 127.3.4.3:9043]"
+        );
         assert_eq!(third.token, Some(THIRDS[2]));
         assert_eq!(topology(first, 0, 1).token, None);
     }
