@@ -72,13 +72,19 @@ pub(super) fn common_type<'a>(
 ) -> DataType {
     let highest = all.into_iter().max_by_key(|it| rank(it));
     let higher = highest.filter(|it| rank(own).is_some() && rank(it) > rank(own));
-    higher.unwrap_or(own).clone()
+    match (own, higher) {
+        // The conversion must not drop the fraction of a second.
+        (DataType::Timestamp(own_unit, _), Some(DataType::Timestamp(unit, zone))) => {
+            DataType::Timestamp(*own_unit.max(unit), zone.clone())
+        }
+        _ => higher.unwrap_or(own).clone(),
+    }
 }
 
 /// Adds the implicit casts of an expression. `zone` is the connection's time zone. Returns true if the expression
 /// changed.
 pub(super) fn add_casts(expression: &mut Expr, scope: &Scope<'_>, zone: &str) -> bool {
-    use Operator::{Eq, Gt, GtEq, IsDistinctFrom, IsNotDistinctFrom, Lt, LtEq, Minus, NotEq};
+    use Operator::{Eq, Gt, GtEq, IsDistinctFrom, IsNotDistinctFrom, Lt, LtEq, Minus, NotEq, Plus};
     match expression {
         Expr::BinaryExpr(it) => match it.op {
             Eq | NotEq | Lt | LtEq | Gt | GtEq | IsDistinctFrom | IsNotDistinctFrom => {
@@ -87,6 +93,11 @@ pub(super) fn add_casts(expression: &mut Expr, scope: &Scope<'_>, zone: &str) ->
             Minus if rank(&scope.data_type(&it.right)).is_some() => {
                 unify(vec![&mut *it.left, &mut *it.right], scope)
             }
+            // Check the right operand first, because in a long sum the left one contains all other terms.
+            Plus | Minus => match scope.data_type(&it.right) {
+                DataType::Interval(_) | DataType::Duration(_) => widen(&mut it.left, scope),
+                _ => widen(&mut it.right, scope),
+            },
             _ => false,
         },
         Expr::Between(it) => {
@@ -110,6 +121,7 @@ pub(super) fn add_casts(expression: &mut Expr, scope: &Scope<'_>, zone: &str) ->
             ("age" | "coalesce" | "greatest" | "least", values) => {
                 unify(values.iter_mut().collect(), scope)
             }
+            ("date_bin", [_, time, ..]) => widen(time, scope),
             ("date_trunc", [_, date]) if scope.data_type(date) == DataType::Date32 => {
                 let instant = DataType::Timestamp(TimeUnit::Nanosecond, Some(zone.into()));
                 *date = cast(take(date), instant);
@@ -142,18 +154,29 @@ fn unify_compared(operands: Vec<&mut Expr>, scope: &Scope<'_>) -> bool {
     operands.iter().any(is_zoned) && unify(operands, scope)
 }
 
+/// Converts a value such as `time::timestamp(0)` to nanoseconds, because a result that is computed from it would
+/// otherwise lose its fraction of a second. Returns true if the value changed.
+fn widen(value: &mut Expr, scope: &Scope<'_>) -> bool {
+    match scope.data_type(value) {
+        DataType::Timestamp(unit, zone) if unit != TimeUnit::Nanosecond => {
+            *value = cast(take(value), DataType::Timestamp(TimeUnit::Nanosecond, zone));
+            true
+        }
+        _ => false,
+    }
+}
+
 /// Makes a cast such as `time::timestamp(0)` round instead of truncating.
 fn round_before_cast(value: &mut Expr, target: &DataType, scope: &Scope<'_>) -> bool {
-    let round = match target {
-        DataType::Timestamp(TimeUnit::Second, _) => ROUND_TO_SECONDS,
-        DataType::Timestamp(TimeUnit::Millisecond, _) => ROUND_TO_MILLISECONDS,
+    let (round, target_unit) = match target {
+        DataType::Timestamp(unit @ TimeUnit::Second, _) => (ROUND_TO_SECONDS, unit),
+        DataType::Timestamp(unit @ TimeUnit::Millisecond, _) => (ROUND_TO_MILLISECONDS, unit),
         _ => return false,
     };
-    let is_finer = matches!(
-        scope.data_type(value),
-        DataType::Timestamp(TimeUnit::Nanosecond, _)
-    );
+    let is_finer =
+        matches!(scope.data_type(value), DataType::Timestamp(unit, _) if unit > *target_unit);
     if is_finer {
+        widen(value, scope);
         round.wrap(value);
     }
     is_finer
