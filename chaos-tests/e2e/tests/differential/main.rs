@@ -42,7 +42,8 @@ async fn a_sample_of_statements_matches_postgres() {
 #[tokio::test]
 #[ignore = "slow: runs thousands of statements"]
 async fn generated_statements_match_postgres() {
-    check_statements(rand::random(), 600).await;
+    // The default seed is fixed so that a failure points to a change. `RINGTAIL_SEED` tries other statements.
+    check_statements(922_340_931_685_840_736, 600).await;
 }
 
 async fn check_statements(default_seed: u64, statements_per_zone: usize) {
