@@ -123,4 +123,14 @@ features! {
         /// The report options `unrounded` and `empty_buckets`.
         UnroundedReports,
     }
+    8 => {
+        /// Sites that keep their old visits, because their retention was set before it covered visits.
+        KeptVisits,
+        /// Deleted sites that can be restored.
+        RestorableSites,
+        /// The record of the last good backup.
+        LastBackup,
+        /// The rotation of the ring's certificate authority.
+        AuthorityRotation,
+    }
 }

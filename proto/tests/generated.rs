@@ -10,7 +10,7 @@ use prost::Message as _;
 /// Set this variable to regenerate the committed files.
 const WRITE: &str = "RINGTAIL_UPDATE";
 
-const SOURCES: [&str; 14] = [
+const SOURCES: [&str; 16] = [
     "ringtail/v1/collector.proto",
     "ringtail/v1/reports.proto",
     "ringtail/v1/subscribe.proto",
@@ -25,6 +25,8 @@ const SOURCES: [&str; 14] = [
     "ringtail/peer/v1/feed.proto",
     "ringtail/peer/v1/backup.proto",
     "ringtail/peer/v1/sessions.proto",
+    "ringtail/peer/v1/scrub.proto",
+    "ringtail/peer/v1/authority.proto",
 ];
 
 /// Packages hidden from clients: the peer protocol and the log format.

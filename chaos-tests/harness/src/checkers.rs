@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use ringtail_probe::SentEvents;
 pub use visits::{HourCounts, SiteCounts, predict_counts};
 
 use crate::workload::{EventLedger, EventOutcome, LedgerEntry};
@@ -292,13 +293,25 @@ fn check_batch(
             EventOutcome::Unknown => {}
         }
     }
-    if counted == sent || (!is_acknowledged && counted == PageCounts::default()) {
+    let check = |sent, counted| {
+        let acknowledged = if is_acknowledged { sent } else { 0 };
+        let unknown = sent - acknowledged;
+        SentEvents {
+            acknowledged,
+            unknown,
+        }
+        .check(counted)
+    };
+    let found = [
+        check(sent.events, counted.events),
+        check(sent.pageviews, counted.pageviews),
+    ];
+    // The events of one request are counted together or not at all.
+    let is_whole = counted == sent || counted == PageCounts::default();
+    if is_whole && found.iter().all(|found| found.is_empty()) {
         return None;
     }
-    let (batch, is_more) = (
-        number,
-        counted.events > sent.events || counted.pageviews > sent.pageviews,
-    );
+    let (batch, is_more) = (number, found.iter().any(|found| found.doubled > 0));
     Some(match (is_more, is_acknowledged) {
         (true, _) => Violation::CountedTwice {
             batch,

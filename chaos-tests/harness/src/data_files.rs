@@ -18,3 +18,19 @@ pub fn newest_segment(data_dir: &Path) -> anyhow::Result<PathBuf> {
     let segments = paths.filter(|path| path.extension().is_some_and(|end| end == "segment"));
     segments.max().context("the log has no segment")
 }
+
+/// Returns the files below a folder whose path contains `part`, in order.
+#[must_use]
+pub fn files_below(folder: &Path, part: &str) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for path in fs::read_dir(folder).into_iter().flatten().flatten() {
+        let path = path.path();
+        if path.is_dir() {
+            found.extend(files_below(&path, part));
+        } else if path.to_string_lossy().contains(part) {
+            found.push(path);
+        }
+    }
+    found.sort();
+    found
+}

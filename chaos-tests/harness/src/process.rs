@@ -273,7 +273,11 @@ impl WorkloadNode {
         self.command_as(&self.admin_token()?, arguments).await
     }
 
-    async fn command_as(&self, token: &str, arguments: &[&str]) -> anyhow::Result<Output> {
+    /// Like [`Self::command`], with the given token.
+    ///
+    /// # Errors
+    /// Fails if the command cannot be started.
+    pub async fn command_as(&self, token: &str, arguments: &[&str]) -> anyhow::Result<Output> {
         let output = tokio::process::Command::new(&self.options.binary)
             .args(arguments)
             .args(["--server", &format!("http://{}", self.http)])

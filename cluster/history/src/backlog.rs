@@ -62,28 +62,17 @@ impl Archiver {
     /// Fails if the group is not on this node.
     pub fn backlog(&self, group: GroupId) -> Result<ArchiveBacklog, HistoryError> {
         let (applied, missing) = self.missing_at_applied(group)?;
+        let lost = self.lost_objects(group)?.len();
         let mut fetches = self.fetches.lock();
         let progress = fetches.entry(group).or_default();
         progress.record_if_complete(applied, &missing, self.fetch_wait_max());
-        let mut backlog = ArchiveBacklog {
+        let causes = missing.iter().filter_map(|object| progress.cause(object));
+        let failing = causes.filter(|cause| *cause != FailureCause::NoCopy);
+        Ok(ArchiveBacklog {
             complete_through: progress.complete_through,
-            waiting: progress.queued,
-            lost: 0,
-        };
-        // All nodes read the same copy of a shared archive.
-        if self.archive.options().location.is_shared() {
-            backlog.lost = self.unreadable_count(group)?;
-        }
-        for object in &missing {
-            match progress.failures.get(&object.path).map(|it| it.cause) {
-                Some(FailureCause::Local | FailureCause::Peer) => backlog.waiting += 1,
-                Some(FailureCause::NoCopy) if object.table() != ArchiveTable::Visits => {
-                    backlog.lost += 1;
-                }
-                Some(FailureCause::NoCopy) | None => {}
-            }
-        }
-        Ok(backlog)
+            waiting: progress.queued + failing.count(),
+            lost,
+        })
     }
 
     /// Returns the backlog of each replica on this node.
@@ -124,6 +113,15 @@ impl FetchProgress {
     pub(crate) fn set_queued(&mut self, queue: &[ArchiveObject]) {
         // The queue is ordered, and `Archiver::backlog` counts the failed objects at its end separately.
         self.queued = queue.partition_point(|object| !self.failures.contains_key(&object.path));
+    }
+
+    fn cause(&self, object: &ArchiveObject) -> Option<FailureCause> {
+        self.failures.get(&object.path).map(|failure| failure.cause)
+    }
+
+    /// See [`ArchiveBacklog::lost`].
+    pub(crate) fn is_lost(&self, object: &ArchiveObject) -> bool {
+        self.cause(object) == Some(FailureCause::NoCopy) && object.table() != ArchiveTable::Visits
     }
 
     pub(crate) fn record_success(&mut self, object: &ArchiveObject) {

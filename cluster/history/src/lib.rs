@@ -26,6 +26,7 @@ mod free_space;
 mod gc;
 mod generation_reconciler;
 mod group_state;
+mod lost;
 mod merge;
 mod objects;
 mod options;

@@ -50,9 +50,11 @@ pub enum RemovedRows {
 }
 
 impl Removal {
-    /// The id of the removal that enforces retention below feature level 7. If it has removed rows of a site, that is
-    /// recorded, and no generation can be built until the days of those rows have expired.
+    /// The id of the removal that enforces a retention which keeps visits. If it has removed rows of a site, or if the
+    /// loss of an object was accepted, that is recorded, and no generation can be built while the record exists.
     pub const RETENTION: u64 = 0;
+    /// The id of a record that makes the one of [`Self::RETENTION`] permanent, because an object was given up.
+    pub const ACCEPTED_LOSS: u64 = u64::MAX - 1;
     /// The id of the removal of expired rows. Their totals are in the log, so generations can be built without them.
     pub const EXPIRY: u64 = u64::MAX;
 

@@ -38,11 +38,10 @@ impl Archiver {
         let listed = self.partitions.archive_manifest(group)?.objects;
         let unreadable = self.archive.unreadable();
         unreadable.retain(|path| listed.contains_key(path) || group_of(path) != Some(group));
-        let paths = unreadable.paths();
-        let objects: Vec<_> = paths.iter().filter_map(|path| listed.get(path)).collect();
+        let objects = self.unreadable_objects(group)?;
         let is_recheck_due = !objects.is_empty()
             && has_interval_elapsed(&mut group_state.last_recheck, RECHECK_INTERVAL);
-        for object in objects {
+        for object in &objects {
             if !is_recheck_due || self.archive.scrub(object).await.is_err() {
                 self.schedule_repair(object)?;
             }
@@ -50,14 +49,17 @@ impl Archiver {
         Ok(())
     }
 
-    /// Returns the number of objects in a group's manifest whose last read failed.
-    pub(crate) fn unreadable_count(&self, group: GroupId) -> Result<usize, HistoryError> {
+    /// Returns the objects in a group's manifest whose last read failed.
+    pub(crate) fn unreadable_objects(
+        &self,
+        group: GroupId,
+    ) -> Result<Vec<ArchiveObject>, HistoryError> {
         let listed = self.partitions.archive_manifest(group)?.objects;
         let paths = self.archive.unreadable().paths();
         Ok(paths
             .iter()
-            .filter(|path| listed.contains_key(*path))
-            .count())
+            .filter_map(|path| listed.get(path).cloned())
+            .collect())
     }
 
     /// Forgets the objects of groups that are not on this node. Peers ask every node for the objects that they lack.

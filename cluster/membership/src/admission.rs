@@ -100,12 +100,24 @@ impl AdmissionService {
         }
     }
 
+    /// A new node receives only one authority, and could not connect to the nodes that use the other.
+    fn check_not_rotating(&self) -> Result<(), Status> {
+        if self.credentials.is_rotating() {
+            return Err(Status::failed_precondition(
+                "the ring's authority is being rotated; finish that with `ringtail authority rotate`, and create a \
+                 new token",
+            ));
+        }
+        Ok(())
+    }
+
     async fn admit(
         &self,
         request: peer::JoinRequest,
         info: PeerInfo,
     ) -> Result<peer::JoinReply, Status> {
         let joiner = new_node(request)?;
+        self.check_not_rotating()?;
         self.check(&joiner, info).await?;
         let actor = Actor::new(format!("join token {}", joiner.secret.token));
         let node = self
@@ -115,6 +127,7 @@ impl AdmissionService {
             .map_err(to_status)?;
         tracing::info!(node = %node.id, peer = node.addresses.peer, "node joined");
         let authority = self.credentials.authority();
+        self.check_not_rotating()?;
         let nodes = self.metadata.view().nodes();
         let nodes = nodes.iter().filter(|node| node.is_member());
         let cluster = self.credentials.identity().cluster;

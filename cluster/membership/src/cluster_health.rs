@@ -10,7 +10,10 @@ use ringtail_proto::{GroupId, NodeId};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::node_health::MissingArchiveFiles;
+use crate::{
+    node_health::MissingArchiveFiles,
+    replica_faults::{ReplicaFaults, SiteFaults},
+};
 
 /// The advice for a group without a majority.
 const RECOVERY_ADVICE: &str = "After a permanent loss, use `ringtail recover`.";
@@ -38,8 +41,14 @@ pub struct HealthInput {
     pub spool_files: BTreeMap<NodeId, u64>,
     /// The archive files that each responding node lacks.
     pub missing_files: BTreeMap<NodeId, MissingArchiveFiles>,
-    /// The groups whose rows are damaged on each responding node.
-    pub damaged: BTreeMap<NodeId, BTreeSet<GroupId>>,
+    /// The faults of the replicas of each responding node.
+    pub replica_faults: BTreeMap<NodeId, ReplicaFaults>,
+    /// The faults that each responding node has found in sites.
+    pub site_faults: BTreeMap<NodeId, SiteFaults>,
+    /// The groups on this node whose time is far ahead of its clock.
+    pub ahead_of_clock: BTreeSet<GroupId>,
+    /// The number of hours without a good backup, if scheduled backups are overdue.
+    pub hours_without_backup: Option<u64>,
     /// The groups that would lose their quorum with each zone.
     pub stopped_by_zone: BTreeMap<String, Vec<GroupId>>,
 }
@@ -117,6 +126,18 @@ pub(crate) enum HealthFinding {
         nodes: Vec<NodeId>,
         groups: BTreeSet<GroupId>,
     },
+    /// The logs of these nodes have a damaged segment.
+    LogDamaged { nodes: Vec<NodeId> },
+    /// Other nodes cannot connect to these nodes.
+    Unreachable { nodes: Vec<NodeId> },
+    /// The replicas of these groups differ, and no version has a majority.
+    ReplicasDiffer { groups: BTreeSet<GroupId> },
+    /// These nodes cannot load or checkpoint sites. `sites` is the highest number of one node.
+    SitesFail { nodes: Vec<NodeId>, sites: u64 },
+    /// The time of these groups is in the future.
+    TimeAhead { groups: BTreeSet<GroupId> },
+    /// Scheduled backups are overdue.
+    BackupLate { hours: u64 },
     /// Losing a zone would stop groups. This does not affect the exit code, because with two zones it is permanent.
     ZoneRisk { zone: String, groups: Vec<GroupId> },
 }
@@ -137,6 +158,15 @@ impl HealthSummary {
             unresponsive_nodes(input),
             full_disks(input),
             damaged_stores(input),
+            nodes_with(input, |faults| faults.has_damaged_log)
+                .map(|nodes| HealthFinding::LogDamaged { nodes }),
+            nodes_with(input, |faults| faults.is_unreachable)
+                .map(|nodes| HealthFinding::Unreachable { nodes }),
+            differing_replicas(input),
+            failing_sites(input),
+            (!input.ahead_of_clock.is_empty()).then(|| HealthFinding::TimeAhead {
+                groups: input.ahead_of_clock.clone(),
+            }),
             few_replicas(input),
             lost_archive_files(input),
             spooled(input),
@@ -146,6 +176,9 @@ impl HealthSummary {
             }),
             failing(input, &input.mirror_failures).map(HealthFinding::MirrorFails),
             failing(input, &input.archive_failures).map(HealthFinding::ArchiveFails),
+            input
+                .hours_without_backup
+                .map(|hours| HealthFinding::BackupLate { hours }),
         ];
         let mut findings: Vec<HealthFinding> = findings.into_iter().flatten().collect();
         findings.extend(zone_risks(input));
@@ -217,6 +250,12 @@ impl HealthFinding {
             | Self::FewReplicas { .. }
             | Self::ArchiveLost { .. }
             | Self::StoreDamaged { .. }
+            | Self::LogDamaged { .. }
+            | Self::Unreachable { .. }
+            | Self::ReplicasDiffer { .. }
+            | Self::SitesFail { .. }
+            | Self::TimeAhead { .. }
+            | Self::BackupLate { .. }
             | Self::MirrorFails(_)
             | Self::ArchiveFails(_) => ClusterHealth::AtRisk,
         }
@@ -305,11 +344,10 @@ impl fmt::Display for HealthFinding {
                 pluralize(*files as usize, "archive file"),
                 join(nodes, " and ")
             ),
-            Self::ArchiveLost { nodes, files } => write!(
+            Self::ArchiveLost { files, .. } => write!(
                 out,
-                "The ring has no copy of {}, so backups and some SQL statements fail: run `ringtail archive verify` on {}.",
-                pluralize(*files as usize, "archive file"),
-                join_with_or(nodes)
+                "The ring has no copy of {}, so backups and some SQL statements fail: run `ringtail archive repair`.",
+                pluralize(*files as usize, "archive file")
             ),
             Self::StoreDamaged { nodes, groups } => write!(
                 out,
@@ -317,6 +355,38 @@ impl fmt::Display for HealthFinding {
                  backup.",
                 join(nodes, " and "),
                 pluralize(groups.len(), "group")
+            ),
+            Self::LogDamaged { nodes } => write!(
+                out,
+                "The log of node {} is damaged: if it is the only node, do not restart it until the damaged \
+                 part has been purged.",
+                join(nodes, " and ")
+            ),
+            Self::Unreachable { nodes } => write!(
+                out,
+                "Another node cannot connect to node {}: check the network and the firewall of the peer port.",
+                join(nodes, " and ")
+            ),
+            Self::ReplicasDiffer { groups } => write!(
+                out,
+                "The replicas of {} differ, and none has a majority: run `ringtail verify`.",
+                pluralize(groups.len(), "group")
+            ),
+            Self::SitesFail { nodes, sites } => write!(
+                out,
+                "Node {} cannot load or checkpoint {}, so the log is growing: read that node's stderr.",
+                join(nodes, " and "),
+                pluralize(*sites as usize, "site")
+            ),
+            Self::TimeAhead { groups } => write!(
+                out,
+                "The time of {} is ahead of this node's clock, so events may be misdated or dropped: check all clocks.",
+                pluralize(groups.len(), "group")
+            ),
+            Self::BackupLate { hours } => write!(
+                out,
+                "No backup has succeeded for {}: run `ringtail backup status` on the leader of group 0.",
+                pluralize(*hours as usize, "hour")
             ),
             Self::ZoneRisk { zone, groups } => {
                 let noun = if groups.len() == 1 { "group" } else { "groups" };
@@ -381,14 +451,33 @@ fn failing(input: &HealthInput, failures: &[(NodeId, String)]) -> Option<Failing
     })
 }
 
+/// Returns the nodes that have a fault, or `None` if none has it.
+fn nodes_with(input: &HealthInput, has_fault: fn(&ReplicaFaults) -> bool) -> Option<Vec<NodeId>> {
+    let affected = input.replica_faults.iter().filter(|(_, it)| has_fault(it));
+    Some(affected.map(|(node, _)| *node).collect::<Vec<_>>()).filter(|nodes| !nodes.is_empty())
+}
+
 fn damaged_stores(input: &HealthInput) -> Option<HealthFinding> {
-    let damaged = input
-        .damaged
+    let nodes = nodes_with(input, |faults| !faults.damaged.is_empty())?;
+    let groups = input.replica_faults.values().flat_map(|it| &it.damaged);
+    let groups = groups.copied().collect();
+    Some(HealthFinding::StoreDamaged { nodes, groups })
+}
+
+fn differing_replicas(input: &HealthInput) -> Option<HealthFinding> {
+    let groups = input.site_faults.values().flat_map(|it| &it.differing);
+    let groups: BTreeSet<GroupId> = groups.copied().collect();
+    (!groups.is_empty()).then_some(HealthFinding::ReplicasDiffer { groups })
+}
+
+fn failing_sites(input: &HealthInput) -> Option<HealthFinding> {
+    let failing = input
+        .site_faults
         .iter()
-        .filter(|(_, groups)| !groups.is_empty());
-    let nodes: Vec<NodeId> = damaged.map(|(node, _)| *node).collect();
-    let groups = input.damaged.values().flatten().copied().collect();
-    (!nodes.is_empty()).then_some(HealthFinding::StoreDamaged { nodes, groups })
+        .filter(|(_, it)| it.failing_sites > 0);
+    let sites = failing.clone().map(|(_, it)| it.failing_sites).max()?;
+    let nodes = failing.map(|(node, _)| *node).collect();
+    Some(HealthFinding::SitesFail { nodes, sites })
 }
 
 fn few_replicas(input: &HealthInput) -> Option<HealthFinding> {
@@ -513,6 +602,42 @@ mod tests {
             assess([(0, 2), (20, 2), (5, 0)]),
             json!([11, [lost, copying]])
         );
+    }
+
+    #[test]
+    fn faults_of_logs_connections_sites_clocks_and_backups_need_attention() {
+        let faults = ReplicaFaults {
+            has_damaged_log: true,
+            is_unreachable: true,
+            ..ReplicaFaults::default()
+        };
+        let sites = SiteFaults {
+            failing_sites: 7,
+            differing: [GroupId(4)].into(),
+        };
+        let input = HealthInput {
+            replica_faults: [(NodeId(1), ReplicaFaults::default()), (NodeId(2), faults)].into(),
+            site_faults: [(NodeId(1), SiteFaults::default()), (NodeId(3), sites)].into(),
+            ahead_of_clock: [GroupId(1)].into(),
+            hours_without_backup: Some(50),
+            ..ring(3, &[], &[(3, 3); 5])
+        };
+        let summary = HealthSummary::assess(&input);
+        assert!(
+            summary
+                .others
+                .iter()
+                .all(|it| it.condition() == ClusterHealth::AtRisk)
+        );
+        let expected = json!([
+            {"kind": "log_damaged", "nodes": [2]},
+            {"kind": "unreachable", "nodes": [2]},
+            {"kind": "replicas_differ", "groups": [4]},
+            {"kind": "sites_fail", "nodes": [3], "sites": 7},
+            {"kind": "time_ahead", "groups": [1]},
+            {"kind": "backup_late", "hours": 50},
+        ]);
+        assert_eq!(summary.document()["findings"], expected);
     }
 
     #[test]

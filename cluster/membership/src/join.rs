@@ -78,7 +78,7 @@ pub fn check_same_ring(
     let found = NodeCredentials::load(&directory.tls(), own);
     let found = found.map_err(MembershipError::damaged)?;
     // Missing certificates are reported later during startup.
-    if found.is_none_or(|own| own.authority().fingerprint() == token.fingerprint) {
+    if found.is_none_or(|own| own.knows_authority(token.fingerprint)) {
         return Ok(());
     }
     let NodeIdentity { cluster, node } = identity;

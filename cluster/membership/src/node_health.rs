@@ -1,6 +1,5 @@
 //! The node health that determines whether a node should lead: its clock, which provides leader timestamps; its free
-//! disk space, without which it cannot accept events; its rows; whether its peers can connect to it, which they must to
-//! forward events; and whether it is shutting down.
+//! disk space, without which it cannot accept events; the faults of its replicas; and whether it is shutting down.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,6 +25,7 @@ use tokio::time::timeout;
 use crate::{
     lifecycle::{LifecycleState, NodeLifecycle},
     membership_guard::MembershipGuard,
+    replica_faults::{ReplicaFaults, SiteFaults},
 };
 
 /// The maximum clock offset from the other nodes. A node beyond it only leads if no other node can.
@@ -51,6 +51,7 @@ pub struct NodeHealthMonitor {
     /// The free disk space that this node needs to purge erased data from its store.
     erasure_required_bytes: AtomicU64,
     replica_faults: Mutex<ReplicaFaults>,
+    site_faults: Mutex<SiteFaults>,
     samples: Mutex<BTreeMap<NodeId, HealthSample>>,
 }
 
@@ -64,6 +65,7 @@ struct HealthSample {
     /// The number of consecutive polls in which the peer could not connect to this node.
     unreachable_polls: u32,
     replica_faults: ReplicaFaults,
+    site_faults: SiteFaults,
     erasure_required_bytes: u64,
     disk_free_bytes: Option<u64>,
     spool_files: u64,
@@ -79,15 +81,6 @@ pub struct ExportFailures {
     pub mirror: Option<String>,
     /// The current archive error.
     pub archive: Option<String>,
-}
-
-/// The groups whose replicas on a node cannot be relied on.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ReplicaFaults {
-    /// The groups whose rows are damaged.
-    pub damaged: BTreeSet<GroupId>,
-    /// The groups whose replica lacks entries that it once acknowledged.
-    pub incomplete: BTreeSet<GroupId>,
 }
 
 /// The numbers of archive files that a node's replicas lack.
@@ -116,6 +109,7 @@ impl NodeHealthMonitor {
             free_space,
             erasure_required_bytes: AtomicU64::new(0),
             replica_faults: Mutex::default(),
+            site_faults: Mutex::default(),
             samples: Mutex::default(),
         }
     }
@@ -152,7 +146,6 @@ impl NodeHealthMonitor {
     }
 
     fn record(&self, node: NodeId, offset_ms: i64, reply: &VitalsReply) {
-        let groups = |ids: &[u32]| ids.iter().copied().map(GroupId).collect();
         let previous = self.recent_sample(node).unwrap_or_default();
         let sample = HealthSample {
             offset_ms: Some(offset_ms),
@@ -162,10 +155,8 @@ impl NodeHealthMonitor {
             } else {
                 0
             },
-            replica_faults: ReplicaFaults {
-                damaged: groups(&reply.damaged_groups),
-                incomplete: groups(&reply.incomplete_groups),
-            },
+            replica_faults: reply.into(),
+            site_faults: reply.into(),
             is_storage_full: reply.is_storage_full,
             is_stopping: reply.is_stopping,
             erasure_required_bytes: reply.erasing_wants_bytes,
@@ -186,13 +177,17 @@ impl NodeHealthMonitor {
 
     /// Returns this node's health as reported to its peers.
     pub fn local_health(&self) -> VitalsReply {
-        let faults = self.replica_faults.lock().clone();
+        let (faults, site_faults) = (self.own_faults(), self.site_faults(self.node));
         let ids = |groups: BTreeSet<GroupId>| groups.into_iter().map(|group| group.0).collect();
         VitalsReply {
             unix_ms: self.clock.now().0,
             is_unfit: self.is_unfit(),
             damaged_groups: ids(faults.damaged),
             incomplete_groups: ids(faults.incomplete),
+            has_damaged_log: faults.has_damaged_log,
+            is_unreachable: faults.is_unreachable,
+            failing_sites: site_faults.failing_sites,
+            differing_groups: ids(site_faults.differing),
             is_storage_full: self.gate.is_storage_full(),
             is_stopping: self.is_stopping(),
             erasing_wants_bytes: self.erasure_required_bytes.load(Ordering::Relaxed),
@@ -202,7 +197,37 @@ impl NodeHealthMonitor {
     }
 
     fn is_unfit(&self) -> bool {
-        self.clock.is_jump_pending() || self.is_unreachable_for_a_peer()
+        self.clock.is_jump_pending() || !self.own_faults().is_healthy()
+    }
+
+    fn own_faults(&self) -> ReplicaFaults {
+        ReplicaFaults {
+            is_unreachable: self.is_unreachable_for_a_peer(),
+            ..self.replica_faults.lock().clone()
+        }
+    }
+
+    /// Returns true if this node's replicas are not healthy, and those of another node are. Only then does it help to
+    /// send requests elsewhere.
+    pub fn is_worse_than_a_peer(&self) -> bool {
+        let is_better = |sample: &HealthSample| {
+            self.is_recent(sample) && !sample.is_stopping && sample.replica_faults.is_healthy()
+        };
+        !self.own_faults().is_healthy() && self.samples.lock().values().any(is_better)
+    }
+
+    /// Changes the faults that this node reports of its sites.
+    pub fn update_site_faults(&self, update: impl FnOnce(&mut SiteFaults)) {
+        update(&mut self.site_faults.lock());
+    }
+
+    /// Returns the faults that a node has last reported of its sites.
+    pub fn site_faults(&self, node: NodeId) -> SiteFaults {
+        if node == self.node {
+            self.site_faults.lock().clone()
+        } else {
+            self.recent_sample(node).unwrap_or_default().site_faults
+        }
     }
 
     fn is_stopping(&self) -> bool {
@@ -223,7 +248,7 @@ impl NodeHealthMonitor {
     /// Returns the faults of a node's replicas, or `None` if the node has not reported recently.
     pub fn replica_faults(&self, node: NodeId) -> Option<ReplicaFaults> {
         if node == self.node {
-            Some(self.replica_faults.lock().clone())
+            Some(self.own_faults())
         } else {
             Some(self.recent_sample(node)?.replica_faults)
         }
@@ -272,10 +297,7 @@ impl NodeHealthMonitor {
 
     /// Returns `false` if the node was last known to be unhealthy in any of the ways that this module tracks.
     pub(crate) fn may_lead(&self, node: NodeId) -> bool {
-        let is_damaged = |faults: ReplicaFaults| !faults.damaged.is_empty();
-        !self.is_clock_skewed(node)
-            && !self.declines_to_lead(node)
-            && !self.replica_faults(node).is_some_and(is_damaged)
+        !self.is_clock_skewed(node) && !self.declines_to_lead(node)
     }
 
     fn declines_to_lead(&self, node: NodeId) -> bool {
@@ -495,6 +517,7 @@ mod tests {
         let reply = VitalsReply {
             is_caller_unreachable: true,
             damaged_groups: vec![4],
+            is_unfit: true,
             ..VitalsReply::default()
         };
         monitor.record(NodeId(2), 0, &reply);
@@ -505,6 +528,32 @@ mod tests {
         assert_eq!(eligibility(&monitor), [false, false, false]);
         monitor.record(NodeId(2), 0, &VitalsReply::default());
         assert_eq!(eligibility(&monitor), [true, true, false]);
+    }
+
+    #[test]
+    fn every_fault_of_a_replica_ends_leadership_and_reaches_the_peers() {
+        let faults: [fn(&mut ReplicaFaults); 4] = [
+            |faults| faults.damaged = [GroupId(1)].into(),
+            |faults| faults.incomplete = [GroupId(1)].into(),
+            |faults| faults.has_damaged_log = true,
+            |faults| faults.lacks_archive_files = true,
+        ];
+        for add_fault in faults {
+            let monitor = node_health(&Arc::new(FixedClock::new(UnixMillis(100_000))));
+            let mut faults = ReplicaFaults::default();
+            add_fault(&mut faults);
+            monitor.set_replica_faults(faults.clone());
+            let reply = VitalsReply {
+                archive_files_waiting: faults.lacks_archive_files.into(),
+                ..monitor.local_health()
+            };
+            monitor.record(NodeId(2), 0, &reply);
+            assert_eq!(monitor.replica_faults(NodeId(2)), Some(faults));
+            assert_eq!(eligibility(&monitor), [false, false, true]);
+            assert!(!monitor.is_worse_than_a_peer());
+            monitor.record(NodeId(3), 0, &VitalsReply::default());
+            assert!(monitor.is_worse_than_a_peer());
+        }
     }
 
     #[test]

@@ -11,7 +11,7 @@ use ringtail_peers::{PeerState, Peers};
 use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::Group;
 
-use crate::{NodeHealthMonitor, ReplicaFaults, ReplicaManager};
+use crate::{MissingArchiveFiles, NodeHealthMonitor, ReplicaFaults, ReplicaManager};
 
 /// The time without a heartbeat after which the leader may be gone.
 const CONTACT_AGE_MAX: Duration = Duration::from_secs(1);
@@ -49,8 +49,11 @@ impl ReplicaRepair {
 
     /// Publishes the faults, which makes a node with damage give up its leadership, and discards the damaged replicas
     /// that can be refilled.
-    pub fn check(&mut self) {
-        let faults = self.faults();
+    pub fn check(&mut self, missing_files: MissingArchiveFiles) {
+        let faults = ReplicaFaults {
+            lacks_archive_files: missing_files.waiting > 0,
+            ..self.faults()
+        };
         let previous = self.node_health.replica_faults(self.replicas.node);
         let is_unchanged = previous.is_some_and(|previous| previous.damaged == faults.damaged);
         self.unchanged_checks = if is_unchanged {
@@ -88,6 +91,8 @@ impl ReplicaRepair {
             damaged: groups
                 .filter(|it| replicas.partitions.is_damaged(*it))
                 .collect(),
+            has_damaged_log: replicas.raft.log().is_damaged(),
+            ..ReplicaFaults::default()
         }
     }
 
@@ -140,6 +145,7 @@ mod tests {
             (state != "down").then(|| ReplicaFaults {
                 damaged: groups("damaged"),
                 incomplete: groups("incomplete"),
+                ..ReplicaFaults::default()
             })
         });
         let others = [1, 3].map(NodeId).into_iter().zip(faults).collect();

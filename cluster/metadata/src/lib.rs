@@ -83,6 +83,7 @@ pub use records::{
     funnel::SavedFunnel,
     import::{ImportKind, ImportRecord},
     mailed_report::{MailedReport, Period},
+    operations::{AuthorityRotation, LastBackup},
     outbox::{Delivery, DeliveryState, Notice, Outbox},
     rate_month::{RateChanges, RateMonth},
     recipients::{Muted, Notifier},
@@ -101,6 +102,7 @@ pub use ringtail_proto::FEATURE_LEVEL;
 pub use ringtail_raft::Channels;
 pub use site::{
     GoalCondition, OptionsChange, Site, SiteGoal, SiteOptions,
+    deleted_site::DeletedSite,
     erasure::{
         ERASED_HOURS_MAX, ERASED_VISITORS_MAX, ERASURES_MAX, Erasure, ErasureLocation,
         ErasureStage, ErasureSubject, InPlaceChange,

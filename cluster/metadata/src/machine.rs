@@ -3,7 +3,8 @@
 pub(crate) mod command;
 pub(crate) mod decide;
 pub(crate) mod decide_cluster_records;
-pub(crate) mod decide_erasure;
+pub(crate) mod decide_deleted_site;
+mod decide_erasure;
 mod decide_keys;
 pub(crate) mod decide_placement;
 pub(crate) mod decide_ring;
@@ -19,7 +20,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use ringtail_checkpoint::{CheckpointStore, GroupBatch, GroupSnapshot, GroupStore};
-use ringtail_proto::{GroupId, LogIndex, UnixMillis};
+use ringtail_proto::{GroupId, LogIndex, SiteId, UnixMillis};
 use ringtail_raft::{
     CommittedEntry, DurableIndex, EntryBody, LogPosition, Machine, MachineError, SnapshotSink,
     SnapshotSource,
@@ -41,7 +42,7 @@ use crate::{
         group_placement::{GroupPlacement, METADATA_GROUP},
         ring_state::RingState,
     },
-    site::{erasure::Erasure, site_retention::SiteRetention},
+    site::erasure::Erasure,
     versioned::encode,
     view::MetadataView,
 };
@@ -311,9 +312,17 @@ impl MetadataMachine {
                 let row = rows::retention_row(retention.site);
                 match retention.archive_days {
                     0 => batch.remove(&row),
-                    _ => batch.put(&row, encode(&retention)),
+                    _ => batch.put(&row, rows::retention_to_row(&retention)),
                 }
                 self.shared.view.put_retention(retention);
+            }
+            Change::DeletedSite(site, deleted) => {
+                let row = rows::deleted_site_row(site);
+                match &deleted {
+                    Some(deleted) => batch.put(&row, encode(&**deleted)),
+                    None => batch.remove(&row),
+                }
+                self.shared.view.put_deleted_site(site, deleted);
             }
             Change::Records(site, rows) => {
                 let records = self.shared.view.records(site).with_rows(&rows);
@@ -347,6 +356,7 @@ impl MetadataMachine {
                 batch.remove(&rows::site_row(site));
                 batch.remove(&rows::generation_set_row(site));
                 batch.remove(&rows::retention_row(site));
+                batch.remove(&rows::deleted_site_row(site));
                 self.shared.view.remove_site(site);
             }
             Change::Erasure(erasure) => {
@@ -454,8 +464,12 @@ pub(crate) fn load(snapshot: &dyn GroupSnapshot, view: &MetadataView) -> Result<
     rows::read_records(snapshot, |site, records| view.put_records(site, records))?;
     load_cluster_records(snapshot, view)?;
     let family = RowFamily::Retentions;
-    rows::read_family::<SiteRetention>(snapshot, "retention row", family, 0, |_, retention| {
+    rows::read_extended_family(snapshot, "retention row", family, 0, |_, retention| {
         view.put_retention(retention);
+    })?;
+    let family = RowFamily::DeletedSites;
+    rows::read_family(snapshot, "deleted site row", family, 0, |site, deleted| {
+        view.put_deleted_site(SiteId(site), Some(Arc::new(deleted)));
         ControlFlow::Continue(())
     })?;
     rows::read_nodes(snapshot, |node| view.put_node(Arc::new(node)))?;

@@ -7,6 +7,7 @@ pub(crate) mod funnel;
 pub(crate) mod import;
 pub(crate) mod kinds;
 pub(crate) mod mailed_report;
+pub(crate) mod operations;
 pub(crate) mod outbox;
 pub(crate) mod quota;
 pub(crate) mod rate_month;

@@ -1,5 +1,6 @@
 //! Sites, their options and goals.
 
+pub(crate) mod deleted_site;
 pub(crate) mod erasure;
 pub(crate) mod generation_set;
 pub(crate) mod settings;

@@ -42,7 +42,8 @@ use crate::{
         ring_state::RingState,
     },
     site::{
-        Site, erasure::Erasure, generation_set::SiteGenerationSet, site_retention::SiteRetention,
+        Site, deleted_site::DeletedSite, erasure::Erasure, generation_set::SiteGenerationSet,
+        site_retention::SiteRetention,
     },
     view::{
         audit_index::AuditIndex, cluster_records::ClusterRecords, exchange_rates::ExchangeRates,
@@ -80,6 +81,7 @@ struct Tables {
     awaiting_settings: Mutex<BTreeSet<SiteId>>,
     generation_sets: Sharded<SiteId, Arc<SiteGenerationSet>>,
     retentions: Sharded<SiteId, SiteRetention>,
+    deleted_sites: Sharded<SiteId, Arc<DeletedSite>>,
     records: Sharded<SiteId, Arc<SiteRecords>>,
     cluster_records: Arc<ClusterRecords>,
     quotas: ParsedQuotas,
@@ -120,6 +122,7 @@ impl Tables {
             awaiting_settings: Mutex::default(),
             generation_sets: Sharded::new(),
             retentions: Sharded::new(),
+            deleted_sites: Sharded::new(),
             records: Sharded::new(),
             cluster_records: Arc::default(),
             quotas: ParsedQuotas::new(),

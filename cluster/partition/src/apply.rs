@@ -72,7 +72,11 @@ impl PartitionMachine {
         metrics::counter!("ringtail_aggregate_log_bytes_total").increment(plan.batch.log_bytes);
         self.record_verdicts(&plan);
         let is_history = plan.batch.history.is_some();
+        let last = plan.batch.positions.last().map(|position| position.index);
         let took_effect = self.partition.advance(plan.batch);
+        if let Some(index) = last.filter(|_| is_history) {
+            self.partition.send_copies(index).await?;
+        }
         replies.extend(plan.replies.into_iter().map(BytesMut::freeze));
         if let Some(reply) = replies.last_mut().filter(|_| is_history) {
             let verdict = if took_effect {

@@ -17,13 +17,14 @@
 //! | `partition` | one partition: its state, its actors and its locks |
 //! | `snapshot`, `apply`, `checkpoint` | Raft snapshots, applying entries, background maintenance |
 //! | `replica`, `partitions` | a partition with its Raft group; all partitions of the node |
-//! | `history` | the interface for the archive, the mirror, backups and reprocessing |
+//! | `history`, `scrub` | the interfaces for the archive, the mirror, backups, reprocessing and the scrub |
 //!
 //! Guarantees:
 //! - An entry counts as applied only after all of its sites have responded. A site applies each entry once.
 //! - The durable index on disk never covers an entry that is missing from the rows on disk.
 //! - A replica installs a peer's snapshot atomically or stays unchanged. An uninitialized replica serves no queries.
 //! - An entry that one site cannot apply is skipped for that site on every replica. No other data is lost.
+//! - The entries of a site that cannot be loaded wait in the log, and the other sites continue.
 
 mod apply;
 mod checkpoint;
@@ -37,6 +38,7 @@ mod partitions;
 mod replica;
 mod replica_set;
 mod rows;
+mod scrub;
 mod site;
 mod site_hashes;
 mod snapshot;
@@ -64,7 +66,8 @@ pub use history::{
 };
 pub use log_source::{DurableIndexSink, LogSource, SharedLog};
 pub use machine::{
-    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState, SiteMemory,
+    ApplyAt, DirtyState, ReplicaHash, SiteChange, SiteMachine, SiteMachineError, SiteMachineState,
+    SiteMemory,
 };
 pub use options::PartitionOptions;
 pub use partitions::Partitions;
@@ -72,6 +75,7 @@ pub use rows::{
     change_record::{ChangeRecord, SliceVerdicts},
     manifest::{ArchiveStart, RemovalProgressMap},
 };
+pub use scrub::PartitionCopy;
 pub use site::{
     entry::ArchivableEntry,
     site_actor::{CheckpointSummary, ViewAt},

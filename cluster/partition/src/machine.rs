@@ -3,8 +3,8 @@
 use std::any::Any;
 
 use ringtail_proto::{
-    LogIndex, RowReadError, RowReader, RowWrite, SiteGeneration, SiteId, UnixMillis, Verdict,
-    VisitPart,
+    HourStart, LogIndex, RowReadError, RowReader, RowWrite, SiteGeneration, SiteId, UnixMillis,
+    Verdict, VisitPart,
     stored::{EventBatch, SiteCommand, SiteEvents},
 };
 
@@ -37,6 +37,19 @@ pub trait SiteMachine: Send + Sync + 'static {
         rows: &dyn RowReader,
     ) -> Result<Vec<RowWrite>, SiteMachineError>;
 
+    /// Recomputes the stored rollups of one period that begins at or after `from`. Returns the writes that correct
+    /// them and the end of the period, or `None` if no period is left.
+    ///
+    /// # Errors
+    /// Fails if the rows cannot be read or decoded.
+    fn check_rollups(
+        &self,
+        _rows: &dyn RowReader,
+        _from: HourStart,
+    ) -> Result<Option<(Vec<RowWrite>, HourStart)>, SiteMachineError> {
+        Ok(None)
+    }
+
     /// Decodes the visit activity of one hour from its [`ringtail_proto::SiteRow::Rows`] row.
     ///
     /// # Errors
@@ -60,7 +73,8 @@ pub trait SiteMachineState: Send + Sync + 'static {
     ///
     /// # Errors
     /// [`SiteMachineError::Poisoned`] has the same effect as a panic. After [`SiteMachineError::Read`], the state is
-    /// rebuilt and the entry is retried for a few seconds. Any other error stops the partition on this node.
+    /// rebuilt and the entry is retried for a few seconds. After [`SiteMachineError::Damaged`], the site's entries wait in
+    /// the log. Any other error stops the partition on this node.
     fn apply(
         &mut self,
         at: ApplyAt,
@@ -117,6 +131,38 @@ pub trait SiteMachineState: Send + Sync + 'static {
     /// # Errors
     /// Fails if the rows cannot be read or decoded.
     fn state_hash(&self, rows: &dyn RowReader) -> Result<[u8; 32], SiteMachineError>;
+
+    /// Returns the hashes by which replicas are compared. A scrub calls this for sites of any size.
+    ///
+    /// # Errors
+    /// Fails if the rows cannot be read or decoded.
+    fn replica_hash(&self, rows: &dyn RowReader) -> Result<ReplicaHash, SiteMachineError> {
+        self.state_hash(rows).map(ReplicaHash::from)
+    }
+
+    /// Returns a copy, which can be hashed while the original applies further entries.
+    fn boxed_clone(&self) -> Box<dyn SiteMachineState>;
+}
+
+/// The hashes of a site on one replica.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReplicaHash {
+    /// Covers all counted data.
+    pub exact: [u8; 32],
+    /// Covers the data that is equal on all intact replicas even if values were folded.
+    pub totals: [u8; 32],
+    /// Whether rare values were folded into a remainder, so that `exact` may differ between intact replicas.
+    pub has_folded_values: bool,
+}
+
+impl From<[u8; 32]> for ReplicaHash {
+    fn from(hash: [u8; 32]) -> Self {
+        Self {
+            exact: hash,
+            totals: hash,
+            has_folded_values: false,
+        }
+    }
 }
 
 /// The log index and leader timestamp of a change.

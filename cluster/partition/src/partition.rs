@@ -23,6 +23,7 @@ use crate::{
         durable_index_row::DurableIndexRow, group_history::GroupHistory,
         recorded_since::clear_recorded_since, retention_bound::RetentionBound,
     },
+    scrub::CopyRequest,
     site::sites::ActiveSites,
     state::{
         context::{Counters, PartitionContext, PartitionDeps},
@@ -60,6 +61,8 @@ pub(crate) struct Partition {
     pub(crate) recent_verdicts: Mutex<RecentVerdicts>,
     /// The verdict cache, prefetched by the archiver.
     pub(crate) verdict_cache: Mutex<Option<VerdictCache>>,
+    /// The requests for copies of sites, which the next history command serves.
+    pub(crate) copy_requests: Mutex<Vec<CopyRequest>>,
     /// The number of bytes received of the current incoming snapshot.
     received_bytes: Mutex<Weak<AtomicU64>>,
 }
@@ -108,6 +111,7 @@ impl Partition {
             log_holds: LogHolds::default(),
             recent_verdicts: Mutex::default(),
             verdict_cache: Mutex::default(),
+            copy_requests: Mutex::default(),
             received_bytes: Mutex::default(),
         }))
     }

@@ -6,6 +6,7 @@ mod adding_machine;
 mod archive;
 mod bad_snapshots;
 mod convergence;
+mod copies;
 mod crashes;
 mod generations;
 mod large_checkpoints;

@@ -5,6 +5,16 @@ use std::{io, path::PathBuf};
 /// An error with certificates or peer connections.
 #[derive(Debug, thiserror::Error)]
 pub enum PeerError {
+    /// A step of a rotation of the authority is out of order.
+    #[error(
+        "the step does not continue rotation {number}; the newest rotation on this node is {newest}"
+    )]
+    Rotation {
+        /// The rotation to which the step belongs.
+        number: u64,
+        /// The newest rotation that the node has seen.
+        newest: u64,
+    },
     /// A certificate or key file cannot be read or written.
     #[error("{path}: {source}")]
     File {

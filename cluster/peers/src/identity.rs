@@ -25,7 +25,8 @@ use crate::{
     certificate_info::CertificateInfo,
     error::certificate_error,
     former_ring::{self, FormerRing},
-    tls::{CurrentCertificate, provider},
+    rotation::Authorities,
+    tls::{CurrentCertificate, TlsConfigs, provider},
 };
 
 /// The tolerated clock skew between nodes.
@@ -86,8 +87,20 @@ impl RingAuthority {
     /// # Errors
     /// Fails if the system's random number generator is unavailable.
     pub fn create(cluster: u128) -> Result<Self, PeerError> {
+        Self::with_name(format!("ringtail {cluster:032x}"))
+    }
+
+    /// Creates the authority for a rotation. Its name differs from those of the ring's earlier authorities.
+    ///
+    /// # Errors
+    /// Fails if the system's random number generator is unavailable.
+    pub fn for_rotation(cluster: u128, number: u64) -> Result<Self, PeerError> {
+        Self::with_name(format!("ringtail {cluster:032x} {number}"))
+    }
+
+    fn with_name(name: String) -> Result<Self, PeerError> {
         let key = KeyPair::generate().map_err(certificate_error)?;
-        let params = authority_params(format!("ringtail {cluster:032x}"))?;
+        let params = authority_params(name)?;
         let issued = params.self_signed(&key).map_err(certificate_error)?;
         Ok(Self {
             certificate: issued.der().clone(),
@@ -204,10 +217,13 @@ impl NodeCertificate {
 /// A node's certificate and key, and the authority with which it verifies other nodes.
 pub struct NodeCredentials {
     identity: PeerIdentity,
-    authority: RingAuthority,
+    /// The authority that issues this node's certificates.
+    pub(crate) authority: Mutex<Arc<RingAuthority>>,
+    /// Held during a step of a rotation.
+    pub(crate) authorities: Mutex<Authorities>,
     own: Mutex<NodeCertificate>,
-    /// The certificate of `own` in the form that handshakes use.
-    pub(crate) current: Arc<CurrentCertificate>,
+    /// The certificate of `own` and the trusted authorities, in the form that handshakes use.
+    pub(crate) tls: Arc<TlsConfigs>,
     /// The certificate for nodes of the ring from which this one was recovered.
     pub(crate) former_ring: Option<FormerRing>,
 }
@@ -218,10 +234,13 @@ impl NodeCredentials {
         authority: RingAuthority,
         own: NodeCertificate,
     ) -> Result<Self, PeerError> {
+        let authorities = Authorities::of(&authority);
+        let current = CurrentCertificate::new(own.certified_key(Some(&authority))?);
         Ok(Self {
             identity,
-            current: CurrentCertificate::new(own.certified_key(Some(&authority))?),
-            authority,
+            tls: TlsConfigs::new(current, authorities.trusted()?)?,
+            authorities: Mutex::new(authorities),
+            authority: Mutex::new(Arc::new(authority)),
             own: Mutex::new(own),
             former_ring: None,
         })
@@ -261,11 +280,22 @@ impl NodeCredentials {
         ) else {
             return Ok(None);
         };
-        let authority = RingAuthority::from_der(authority, &authority_key)?;
         let own = NodeCertificate::read(directory, NODE_FILE_STEM)?;
         if let Some(own) = &own {
             check_owner(&own.certificate, identity)?;
         }
+        let former_ring = former_ring::load(directory)?;
+        // A crash during a rotation can leave the other files half replaced.
+        if let Some(authorities) = Authorities::load(directory)? {
+            let issued = Self::issue(identity, authorities.issuer()?)?;
+            issued.tls.trust(authorities.trusted()?)?;
+            return Ok(Some(Self {
+                authorities: Mutex::new(authorities),
+                former_ring,
+                ..issued
+            }));
+        }
+        let authority = RingAuthority::from_der(authority, &authority_key)?;
         let credentials = match own.filter(|own| !own.time_until_renewal().is_zero()) {
             Some(own) => Self::new(identity, authority, own)?,
             None => {
@@ -275,7 +305,7 @@ impl NodeCredentials {
             }
         };
         Ok(Some(Self {
-            former_ring: former_ring::load(directory)?,
+            former_ring,
             ..credentials
         }))
     }
@@ -292,9 +322,12 @@ impl NodeCredentials {
     /// Fails if the certificate cannot be created or written. In the latter case it is used anyway, and the next start
     /// renews the one on disk.
     pub fn renew(&self, directory: &Path) -> Result<(), PeerError> {
-        let renewed = self.authority.issue(self.identity, NODE_VALIDITY)?;
-        self.current
-            .replace(renewed.certified_key(Some(&self.authority))?);
+        // The lock keeps a renewal from replacing the certificate of a newer authority.
+        let authority = self.authority.lock();
+        let renewed = authority.issue(self.identity, NODE_VALIDITY)?;
+        self.tls
+            .current
+            .replace(renewed.certified_key(Some(&authority))?);
         *self.own.lock() = renewed;
         self.save_renewed(directory)
     }
@@ -310,13 +343,9 @@ impl NodeCredentials {
     /// # Errors
     /// Fails if a file cannot be written.
     pub fn save(&self, directory: &Path) -> Result<(), PeerError> {
-        write(directory, AUTHORITY_KEY_FILE, &self.authority.key(), 0o600)?;
-        write(
-            directory,
-            AUTHORITY_FILE,
-            &self.authority.certificate,
-            0o644,
-        )?;
+        let authority = self.authority();
+        write(directory, AUTHORITY_KEY_FILE, &authority.key(), 0o600)?;
+        write(directory, AUTHORITY_FILE, &authority.certificate, 0o644)?;
         self.own.lock().save(directory, NODE_FILE_STEM)
     }
 
@@ -328,8 +357,8 @@ impl NodeCredentials {
 
     /// Returns the ring's authority.
     #[must_use]
-    pub const fn authority(&self) -> &RingAuthority {
-        &self.authority
+    pub fn authority(&self) -> Arc<RingAuthority> {
+        Arc::clone(&self.authority.lock())
     }
 
     /// Returns the certificate's expiry in seconds since the Unix epoch.
@@ -383,7 +412,7 @@ fn check_owner(own: &CertificateDer<'_>, identity: PeerIdentity) -> Result<(), P
 }
 
 /// Reads a file, or returns `None` if it does not exist.
-fn read(directory: &Path, name: &str) -> Result<Option<Vec<u8>>, PeerError> {
+pub(crate) fn read(directory: &Path, name: &str) -> Result<Option<Vec<u8>>, PeerError> {
     let path = directory.join(name);
     match fs::read(&path) {
         Ok(bytes) => Ok(Some(bytes)),
@@ -393,7 +422,12 @@ fn read(directory: &Path, name: &str) -> Result<Option<Vec<u8>>, PeerError> {
 }
 
 /// Writes a file atomically.
-fn write(directory: &Path, name: &str, bytes: &[u8], mode: u32) -> Result<(), PeerError> {
+pub(crate) fn write(
+    directory: &Path,
+    name: &str,
+    bytes: &[u8],
+    mode: u32,
+) -> Result<(), PeerError> {
     let path = directory.join(name);
     let temporary = directory.join(format!("{name}.new"));
     let write = || {

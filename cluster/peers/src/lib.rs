@@ -21,6 +21,7 @@ mod listener;
 mod peer_stream;
 mod peers;
 mod resolver;
+mod rotation;
 mod tls;
 mod unauthenticated;
 
@@ -29,4 +30,5 @@ pub use identity::{NodeCredentials, PeerIdentity, RingAuthority};
 pub use listener::{PeerListener, caller};
 pub use peer_stream::{PeerInfo, PeerStream};
 pub use peers::{PeerState, Peers, admission_channel, connect_raw};
+pub use rotation::RotationStep;
 pub use unauthenticated::{UnauthenticatedConnections, UnauthenticatedPermit};

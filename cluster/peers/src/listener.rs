@@ -20,7 +20,7 @@ use crate::{
     error::certificate_error,
     handshakes::{HandshakePermit, Handshakes},
     peer_stream::ConnectionLifetime,
-    tls,
+    tls::{self, TlsConfigs},
 };
 
 /// The timeout of a TLS handshake.
@@ -56,7 +56,7 @@ impl PeerListener {
         let (alive, listening) = watch::channel(());
         let acceptor = PeerAcceptor {
             listening,
-            tls: tls::server(credentials)?,
+            tls: Arc::clone(&credentials.tls),
             former_ring_tls: tls::former_ring_server(credentials)?,
             cluster: credentials.identity().cluster,
             unauthenticated: UnauthenticatedConnections::new(UNAUTHENTICATED_PEERS_MAX),
@@ -127,7 +127,7 @@ fn caller_from_extensions(extensions: &Extensions) -> Result<NodeId, Status> {
 
 struct PeerAcceptor {
     listening: watch::Receiver<()>,
-    tls: Arc<ServerConfig>,
+    tls: Arc<TlsConfigs>,
     former_ring_tls: Option<Arc<ServerConfig>>,
     cluster: u128,
     unauthenticated: Arc<UnauthenticatedConnections>,
@@ -184,7 +184,7 @@ impl PeerAcceptor {
             .and_then(PeerIdentity::parse);
         let is_other_ring = addressed.is_some_and(|addressed| addressed.cluster != self.cluster);
         let former = self.former_ring_tls.as_ref().filter(|_| is_other_ring);
-        let config = Arc::clone(former.unwrap_or(&self.tls));
+        let config = former.cloned().unwrap_or_else(|| self.tls.server());
         Ok((started.into_stream(config).await?, former.is_some()))
     }
 
@@ -197,6 +197,8 @@ impl PeerAcceptor {
         socket
             .set_nodelay(true)
             .map_err(|error| error.to_string())?;
+        // This precedes the handshake, which may use an authority that is retired meanwhile.
+        let closing = self.tls.closing();
         let handshake = timeout(HANDSHAKE_TIMEOUT, self.handshake(socket)).await;
         let (stream, is_former_member) = match handshake {
             Ok(Ok(accepted)) => accepted,
@@ -220,7 +222,8 @@ impl PeerAcceptor {
             }
         };
         let lifetime = match identity {
-            Some(_) => ConnectionLifetime::until_listener_stops(self.listening.clone()),
+            Some(_) => ConnectionLifetime::until_listener_stops(self.listening.clone())
+                .until_retirement(closing),
             None => {
                 let permit = self.unauthenticated.add(from.ip());
                 ConnectionLifetime::until_listener_stops(self.listening.clone())

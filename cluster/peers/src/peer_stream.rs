@@ -19,6 +19,9 @@ use tonic::transport::server::Connected;
 
 use crate::{PeerIdentity, UnauthenticatedPermit};
 
+/// The time that a connection stays open after a retirement, so that the request for it can be answered.
+const RETIREMENT_DELAY: Duration = Duration::from_millis(500);
+
 /// The identity and addresses of a connection's client.
 #[derive(Clone, Copy, Debug)]
 pub struct PeerInfo {
@@ -61,6 +64,21 @@ impl ConnectionLifetime {
         // A completed future must not be polled again.
         self.0 = Box::pin(std::future::ready(reason));
         Err(io::Error::new(io::ErrorKind::ConnectionAborted, reason))
+    }
+
+    /// Additionally ends the lifetime when an authority is retired, which may have issued the client's certificate.
+    pub(crate) fn until_retirement(self, mut closing: watch::Receiver<()>) -> Self {
+        let retired = async move {
+            // The sender lives as long as the listener.
+            let _closed = closing.changed().await;
+            sleep(RETIREMENT_DELAY).await;
+        };
+        Self(Box::pin(async move {
+            tokio::select! {
+                end = self.0 => end,
+                () = retired => "the ring's authority was rotated",
+            }
+        }))
     }
 
     /// Additionally limits the lifetime to `longest`, and ends it if the permit is evicted.

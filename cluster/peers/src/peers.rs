@@ -11,7 +11,7 @@ use hyper_util::rt::TokioIo;
 use parking_lot::RwLock;
 use ringtail_proto::NodeId;
 use ringtail_runtime::boxed;
-use rustls::{ClientConfig, pki_types::ServerName};
+use rustls::pki_types::ServerName;
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::TcpStream,
@@ -23,7 +23,11 @@ use tokio_rustls::{TlsConnector, client::TlsStream};
 use tonic::transport::{Channel, Endpoint, Uri};
 use tower::service_fn;
 
-use crate::{NodeCredentials, PeerError, resolver::Resolver, tls};
+use crate::{
+    NodeCredentials, PeerError,
+    resolver::Resolver,
+    tls::{self, TlsConfigs},
+};
 
 /// The timeout for connecting, including the handshake but not the name lookup.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_000);
@@ -57,7 +61,7 @@ pub struct Peers {
 struct Inner {
     cluster: u128,
     own: NodeId,
-    config: Arc<ClientConfig>,
+    tls: Arc<TlsConfigs>,
     peers: RwLock<BTreeMap<NodeId, Peer>>,
     resolver: Arc<Resolver>,
 }
@@ -83,7 +87,7 @@ impl Peers {
             inner: Arc::new(Inner {
                 cluster: identity.cluster,
                 own: identity.node,
-                config: tls::client(credentials)?,
+                tls: Arc::clone(&credentials.tls),
                 peers: RwLock::default(),
                 resolver: Arc::default(),
             }),
@@ -123,7 +127,7 @@ impl Peers {
                     let state = Arc::new(watch::Sender::new(PeerState::Unknown));
                     let (since, reached_since) = watch::channel(None);
                     let link = PeerLink {
-                        connector: TlsConnector::from(self.inner.config.clone()),
+                        tls: Arc::clone(&self.inner.tls),
                         name,
                         address: receiver,
                         resolver: Arc::clone(&self.inner.resolver),
@@ -164,7 +168,7 @@ impl Peers {
         let _runtime = peer.runtime.enter();
         // Failures of this channel must not affect the node's state.
         let link = Arc::new(PeerLink {
-            connector: shared.connector.clone(),
+            tls: Arc::clone(&shared.tls),
             name: shared.name.clone(),
             address: shared.address.clone(),
             resolver: Arc::clone(&shared.resolver),
@@ -204,7 +208,7 @@ impl Peers {
 
 /// The connector and connection state of one node's channel.
 struct PeerLink {
-    connector: TlsConnector,
+    tls: Arc<TlsConfigs>,
     name: ServerName<'static>,
     address: watch::Receiver<String>,
     resolver: Arc<Resolver>,
@@ -234,8 +238,8 @@ fn channel(endpoint: Endpoint, link: Arc<PeerLink>) -> Channel {
         let link = link.clone();
         async move {
             let address = link.address.borrow().clone();
-            let connected =
-                connect(&link.connector, link.name.clone(), &link.resolver, &address).await;
+            let connector = TlsConnector::from(link.tls.client());
+            let connected = connect(&connector, link.name.clone(), &link.resolver, &address).await;
             link.record_attempt(&address, connected.as_ref().err());
             connected.map(TokioIo::new)
         }
@@ -309,7 +313,7 @@ pub async fn connect_raw(
     node: NodeId,
     address: &str,
 ) -> Result<impl AsyncRead + AsyncWrite + Unpin, PeerError> {
-    let connector = TlsConnector::from(tls::client(credentials)?);
+    let connector = TlsConnector::from(credentials.tls.client());
     let name = tls::server_name(credentials.identity().cluster, node)?;
     connect(&connector, name, &Arc::default(), address)
         .await

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::TcpListener};
 
 use ringtail_peers::{
     NodeCredentials, PeerIdentity, PeerInfo, PeerListener, PeerState, Peers, RingAuthority,
-    admission_channel,
+    RotationStep, admission_channel,
 };
 use ringtail_proto::NodeId;
 use tokio::task::JoinHandle;
@@ -143,7 +143,7 @@ async fn an_expired_certificate_is_rejected() {
     let running = serve(&first);
     let peers = peers_with(&expired, 1, &running.address);
     assert!(echoed_node_id(&peers, 1).await.is_err());
-    let healthy = NodeCredentials::issue(identity(3), copy_authority(first.authority())).unwrap();
+    let healthy = NodeCredentials::issue(identity(3), copy_authority(&first.authority())).unwrap();
     let expired_server = serve(&expired);
     let peers = peers_with(&healthy, 2, &expired_server.address);
     assert!(echoed_node_id(&peers, 2).await.is_err());
@@ -365,4 +365,76 @@ async fn members_of_a_former_ring_are_denied_at_any_of_its_addresses() {
     }
     let peers = peers_with(&member, 1, &running.address);
     assert_eq!(echoed_node_id(&peers, 1).await.unwrap(), 2);
+}
+
+#[tokio::test]
+async fn nodes_accept_each_other_at_every_step_of_an_interrupted_and_a_repeated_rotation() {
+    let authority = RingAuthority::create(CLUSTER).unwrap();
+    let folders = [1, 2].map(|node| {
+        let folder = tempfile::tempdir().unwrap();
+        let issued = NodeCredentials::issue(identity(node), copy_authority(&authority));
+        issued.unwrap().save(folder.path()).unwrap();
+        folder
+    });
+    // Each use reads the files, as a node does after a restart.
+    let load = |node: u64| {
+        let loaded = NodeCredentials::load(folders[node as usize - 1].path(), identity(node));
+        loaded.unwrap().unwrap()
+    };
+    let step = |node: u64, number, step: &RotationStep| {
+        load(node).rotate(number, step, folders[node as usize - 1].path())
+    };
+    let trust = |number| {
+        RotationStep::Trust(Box::new(
+            RingAuthority::for_rotation(CLUSTER, number).unwrap(),
+        ))
+    };
+    let (first, second) = (trust(1), trust(2));
+    let (issue, retire) = (RotationStep::Issue, RotationStep::Retire);
+    for (nodes, number, next) in [
+        (&[1, 2][..], 1, &first),
+        (&[1], 1, &issue),
+        (&[2, 1], 2, &second),
+        (&[2, 1], 2, &issue),
+        (&[1, 2], 2, &retire),
+    ] {
+        for node in nodes {
+            step(*node, number, next).unwrap();
+            let running = serve(&load(1));
+            let peers = peers_with(&load(2), 1, &running.address);
+            assert_eq!(echoed_node_id(&peers, 1).await.unwrap(), 2);
+        }
+    }
+    step(1, 1, &first).unwrap_err();
+    step(1, 3, &issue).unwrap_err();
+    assert!(!load(1).is_rotating() && load(1).knows_authority(authority.fingerprint()));
+    assert_ne!(load(1).authority().fingerprint(), authority.fingerprint());
+}
+
+#[tokio::test]
+async fn holder_of_the_retired_key_loses_its_connection_and_cannot_connect_again() {
+    let (authority, folder) = (
+        RingAuthority::create(CLUSTER).unwrap(),
+        tempfile::tempdir().unwrap(),
+    );
+    let removed = NodeCredentials::issue(identity(2), copy_authority(&authority)).unwrap();
+    let node = NodeCredentials::issue(identity(1), authority).unwrap();
+    let running = serve(&node);
+    let peers = peers_with(&removed, 1, &running.address);
+    assert_eq!(echoed_node_id(&peers, 1).await.unwrap(), 2);
+    // The client trusts the new authority, so only the server's check can stop it.
+    let trust = RotationStep::Trust(Box::new(RingAuthority::for_rotation(CLUSTER, 1).unwrap()));
+    removed
+        .rotate(1, &trust, &folder.path().join("removed"))
+        .unwrap();
+    for step in [trust, RotationStep::Issue, RotationStep::Retire] {
+        node.rotate(1, &step, folder.path()).unwrap();
+    }
+    let rejected = async { while echoed_node_id(&peers, 1).await.is_ok() {} };
+    tokio::time::timeout(std::time::Duration::from_secs(60), rejected)
+        .await
+        .unwrap();
+    echoed_node_id(&peers_with(&removed, 1, &running.address), 1)
+        .await
+        .unwrap_err();
 }

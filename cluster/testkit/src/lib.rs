@@ -53,7 +53,7 @@ const HOUR: HourStart = HourStart(0);
 /// A state machine that counts events. It panics on an event without a visitor.
 struct Counter;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Count {
     index: u64,
     events: u64,
@@ -152,6 +152,10 @@ impl SiteMachineState for Count {
 
     fn view(&self) -> Box<dyn Any + Send + Sync> {
         Box::new(self.events)
+    }
+
+    fn boxed_clone(&self) -> Box<dyn SiteMachineState> {
+        Box::new(self.clone())
     }
 
     fn state_hash(&self, _: &dyn RowReader) -> Result<[u8; 32], SiteMachineError> {

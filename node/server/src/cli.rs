@@ -25,9 +25,16 @@ use crate::{
     exit::{ExitError, ExitKind, exit_error},
 };
 
+const VERSION: &str = concat!(
+    env!("CARGO_PKG_VERSION"),
+    " (commit ",
+    env!("BUILD_COMMIT"),
+    ")"
+);
+
 /// Web and product analytics: one binary, identical nodes.
 #[derive(Parser)]
-#[command(name = "ringtail", version, disable_help_subcommand = true)]
+#[command(name = "ringtail", version = VERSION, disable_help_subcommand = true)]
 struct CommandLine {
     #[command(subcommand)]
     command: RootCommand,

@@ -14,13 +14,14 @@ pub(crate) mod mirror;
 #[cfg(test)]
 mod reference;
 
-use std::{net::SocketAddr, path::PathBuf};
+use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
 use ringtail_api_model::SignUpMode;
 use ringtail_archive::StoreLocation;
 use ringtail_gateway::{Network, TrustedProxies};
 use ringtail_metadata::FEATURE_LEVEL;
 use ringtail_notify::AllowedTargets;
+use ringtail_services::backups::{BackupSchedule, parse_location};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -103,8 +104,8 @@ documented_settings! {
         /// No log entries are kept for absent replicas while the node's whole log has more bytes than this. The limit
         /// does not apply to a replica that is catching up.
         pub log_tail_bytes_max: u64,
-        /// The percentage of one core that the background check of the store and the archive may use, 0 to 100. 0
-        /// disables the check.
+        /// The percentage of one core that the background check of files and replicas may use, 0 to 100. 0 disables
+        /// the check.
         pub scrub_percent_max: u32,
         /// The seconds between the end of one background check and the start of the next, 1 to 31536000.
         pub scrub_interval_seconds: u64,
@@ -116,6 +117,13 @@ documented_settings! {
         /// Credentials for a bucket come from the environment. With `none`, nothing is archived and the log is kept
         /// forever.
         pub archive: String,
+        /// The location of scheduled backups: an `s3:` URL, or a `file:` URL of a directory that all nodes share; empty
+        /// for none. Use the same value on all nodes.
+        pub backup_to: String,
+        /// The seconds between the starts of two scheduled backups, 1 to 31536000.
+        pub backup_interval_seconds: u64,
+        /// The number of scheduled backups that are kept, 1 to 10000. Other backups are never deleted.
+        pub backups_kept: u32,
         /// The ScyllaDB or Cassandra servers (`host:port`) to which checkpoints are mirrored; empty for no mirror.
         pub mirror_nodes: Vec<String>,
         /// The keyspace that `ringtail store init` created.
@@ -227,6 +235,9 @@ impl Default for Config {
             checkpoint_dirty_seconds_max: 600,
             site_idle_seconds_max: 900,
             archive: "own".to_owned(),
+            backup_to: String::new(),
+            backup_interval_seconds: 86_400,
+            backups_kept: 7,
             mirror_nodes: Vec::new(),
             mirror_keyspace: "ringtail".to_owned(),
             mirror_user: String::new(),
@@ -278,6 +289,14 @@ impl Config {
 
     pub(crate) const fn memory_limit(&self) -> MemoryLimit {
         MemoryLimit(self.memory_bytes_max)
+    }
+
+    pub(crate) fn backup_schedule(&self) -> Option<BackupSchedule> {
+        (!self.backup_to.is_empty()).then(|| BackupSchedule {
+            to: self.backup_to.clone(),
+            interval: Duration::from_secs(self.backup_interval_seconds),
+            kept: self.backups_kept as usize,
+        })
     }
 
     /// Validates all values. This runs before anything is written to disk.
@@ -335,6 +354,13 @@ impl Config {
                 1,
                 31_536_000,
             ),
+            (
+                "backup_interval_seconds",
+                self.backup_interval_seconds,
+                1,
+                31_536_000,
+            ),
+            ("backups_kept", u64::from(self.backups_kept), 1, 10_000),
             ("sql_seconds_max", self.sql_seconds_max, 1, 86_400),
             ("sql_rows_max", self.sql_rows_max, 1, 1 << 44),
             ("alert_check_seconds", self.alert_check_seconds, 1, 600),
@@ -370,6 +396,9 @@ impl Config {
         }
         if !["", archive::OWN, archive::NONE].contains(&self.archive.as_str()) {
             StoreLocation::parse(&self.archive).map_err(|error| error.to_string())?;
+        }
+        if !self.backup_to.is_empty() {
+            parse_location(&self.backup_to).map_err(|error| format!("backup_to: {error}"))?;
         }
         let is_set = |file: &PathBuf| !file.as_os_str().is_empty();
         if is_set(&self.tls_certificate_file) == is_set(&self.tls_key_file) {

@@ -64,7 +64,7 @@ pub(crate) fn start(
         interval: Duration::from_secs(config.scrub_interval_seconds),
         percent: config.scrub_percent_max,
     };
-    node.services.start_scrub(&mut jobs, scrub);
+    node.services.scrub.start(&mut jobs, scrub);
     node.forecast_service.start(&mut jobs, &node.services);
     start_ring_jobs(&mut jobs, node);
     node.watch_catch_up(&mut jobs);
@@ -124,8 +124,9 @@ fn start_ring_jobs(jobs: &mut JobRunner, node: &RunningNode) {
         node.peers.clone(),
         Arc::clone(&node.node_health),
     );
+    let archive = node.services.archive_service().clone();
     jobs.call_every("replica repair", ReplicaRepair::INTERVAL, move || {
-        repair.check()
+        repair.check(archive.missing_files())
     });
     publish_node_info(jobs, node);
     if let Ok(salts) = node.salts_follower() {

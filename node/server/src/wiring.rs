@@ -101,6 +101,9 @@ impl RunningNode {
             actor: core.actor.clone(),
             clock: Arc::clone(&core.clock),
             credentials: Arc::clone(&core.credentials),
+            tls_directory: data.tls(),
+            commit: env!("BUILD_COMMIT"),
+            backup_schedule: config.backup_schedule(),
             peers: core.peers.clone(),
             membership_guard: Arc::clone(&core.membership_guard),
             store: Arc::clone(&core.store),
@@ -134,6 +137,7 @@ impl RunningNode {
             health_view: HealthView {
                 health: Arc::clone(health),
                 has_caught_up: Arc::default(),
+                node_health: Arc::clone(&deps.node_health),
                 gate: Arc::clone(&gate),
                 metadata_view: core.metadata.view(),
             },

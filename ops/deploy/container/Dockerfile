@@ -1,7 +1,8 @@
-# docker build --file ops/deploy/container/Dockerfile --tag ringtail .
+# docker build --file ops/deploy/container/Dockerfile --build-arg SOURCE_COMMIT=$(git rev-parse HEAD) --tag ringtail .
 FROM rust:1.95-bookworm AS build
 WORKDIR /source
 COPY . .
+ARG SOURCE_COMMIT
 RUN cargo build --locked --profile dist --package ringtail
 
 FROM debian:bookworm-slim

@@ -1,6 +1,6 @@
 # A ring of three nodes on one machine:
 #
-#     docker compose --file ops/deploy/container/compose.yaml up --detach --wait
+#     SOURCE_COMMIT=$(git rev-parse HEAD) docker compose --file ops/deploy/container/compose.yaml up --detach --wait
 name: ringtail
 
 x-node: &node
@@ -24,6 +24,8 @@ services:
     build:
       context: ../../..
       dockerfile: ops/deploy/container/Dockerfile
+      # The build cannot read the commit, because its context has no repository.
+      args: [SOURCE_COMMIT]
     environment: {<<: *ring, RINGTAIL_PEER_ADVERTISED: "node-1:7000"}
     # The port is published on loopback only, because nodes serve plain HTTP. Put a TLS proxy in front of them.
     ports: ["127.0.0.1:8080:8080"]

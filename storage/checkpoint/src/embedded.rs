@@ -180,6 +180,11 @@ impl CheckpointStore for EmbeddedStore {
         shared.damaged.read().contains(&(group, generation))
     }
 
+    fn mark_damaged(&self, group: GroupId) {
+        let generation = self.shared.generations.current_generation(group);
+        self.shared.damaged.write().insert((group, generation));
+    }
+
     fn written_bytes(&self) -> u64 {
         self.shared.written_bytes.load(Ordering::Relaxed)
     }

@@ -60,6 +60,9 @@ pub trait CheckpointStore: Send + Sync {
         false
     }
 
+    /// Records damage that no checksum reveals in a group's current rows. [`Self::is_damaged`] then reports it.
+    fn mark_damaged(&self, _group: GroupId) {}
+
     /// Returns the total size of the values written since the store was opened, for computing write amplification.
     fn written_bytes(&self) -> u64;
 

@@ -226,7 +226,9 @@ impl GroupLog {
             entries.push(match source {
                 EntrySource::Memory(entry) => entry,
                 EntrySource::Disk(position, location) => {
-                    self.read_record(position, location, file)?
+                    let shared = self.log.shared();
+                    let read = self.read_record(position, location, file);
+                    read.inspect_err(|error| shared.record_damage(location.segment, error))?
                 }
             });
         }

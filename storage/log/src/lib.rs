@@ -33,6 +33,7 @@ mod queue;
 mod record;
 mod recovery;
 mod replacement;
+mod scrub;
 mod segment;
 mod segment_log;
 mod segments;

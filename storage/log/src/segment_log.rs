@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::future::Future;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -52,6 +53,10 @@ pub(crate) struct SharedLogState {
     pub(crate) is_full: AtomicBool,
     /// Makes the next commit finalize the active segment, regardless of its size.
     pub(crate) ends_segment: AtomicBool,
+    /// The newest segment in which a read has found damage. Segments leave the log in order, so it outlasts the others.
+    pub(crate) newest_damaged: Mutex<Option<SegmentId>>,
+    /// Held from the removal of a segment's file until its removal from `segments`. It is taken before that lock.
+    pub(crate) retiring: Mutex<()>,
     log_bytes: AtomicU64,
     kept_bytes: AtomicU64,
 }
@@ -237,6 +242,8 @@ fn open_shared(
         failure: FailureLatch::default(),
         is_full: AtomicBool::new(false),
         ends_segment: AtomicBool::new(false),
+        newest_damaged: Mutex::default(),
+        retiring: Mutex::default(),
         log_bytes: AtomicU64::new(0),
         kept_bytes: AtomicU64::new(kept_bytes),
     });
@@ -326,15 +333,25 @@ impl SharedLogState {
         Ok(())
     }
 
+    fn has_file(&self, name: &str) -> bool {
+        let names = self.disk.list_files(&self.directory);
+        names.map_or(true, |names| names.iter().any(|other| other == name))
+    }
+
     fn retire_one(&self, id: SegmentId, is_kept: bool) -> Result<(), LogError> {
         let name = id.file_name();
         let path = self.directory.join(&name);
+        let _retiring = self.retiring.lock();
         let done = if is_kept {
             self.disk.rename(&path, &self.kept_directory.join(&name))
         } else {
             self.disk.remove(&path)
         };
-        done.map_err(|error| LogError::io("retire", &path, error))?;
+        match done {
+            // A file that was lost must not keep all later segments in the log.
+            Err(error) if error.kind() == io::ErrorKind::NotFound && !self.has_file(&name) => {}
+            done => done.map_err(|error| LogError::io("retire", &path, error))?,
+        }
         let retired = self.segments.lock().remove(&id);
         if let Some(segment) = retired
             && is_kept

@@ -157,14 +157,7 @@ impl ProbeSeries {
     fn gap(&self, from: Instant, to: Instant) -> Duration {
         let quorum = self.probes.iter();
         let quorum = quorum.filter(|probe| probe.outcome == ProbeOutcome::Quorum);
-        let mut acknowledged: Vec<Instant> = quorum.map(|probe| probe.finished).collect();
-        acknowledged.sort_unstable();
-        let between = acknowledged.iter().zip(acknowledged.iter().skip(1));
-        let overlapping = between.filter(|(before, after)| **after >= from && **before <= to);
-        overlapping
-            .map(|(before, after)| after.duration_since(*before))
-            .max()
-            .unwrap_or_default()
+        ringtail_probe::longest_gap(quorum.map(|probe| probe.finished).collect(), from, to)
     }
 }
 

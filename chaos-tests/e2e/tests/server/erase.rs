@@ -1,12 +1,12 @@
 //! Tests that erasing people and deleting sites removes their data from the files of real nodes.
 
 mod cost;
-mod erasures;
+pub(crate) mod erasures;
 mod events;
 mod files;
 mod one_node;
 mod reports;
-mod retention;
+pub(crate) mod retention;
 mod several_nodes;
 
 use reqwest::Method;

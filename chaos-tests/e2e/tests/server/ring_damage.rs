@@ -9,7 +9,7 @@ use std::{
 use anyhow::ensure;
 use reqwest::Method;
 use ringtail_checkpoint::{CheckpointStore as _, EmbeddedOptions, EmbeddedStore};
-use ringtail_harness::data_files::newest_segment;
+use ringtail_harness::data_files::{files_below, newest_segment};
 use ringtail_proto::GroupId;
 use serde_json::{Value, json};
 
@@ -27,26 +27,11 @@ const SCRUBBING: &[(&str, &str)] = &[
     ("RINGTAIL_SCRUB_PERCENT_MAX", "50"),
 ];
 
-/// Returns the files below a folder whose path contains `part`, in order.
-fn files(folder: &Path, part: &str) -> Vec<PathBuf> {
-    let mut found = Vec::new();
-    for path in fs::read_dir(folder).into_iter().flatten().flatten() {
-        let path = path.path();
-        if path.is_dir() {
-            found.extend(files(&path, part));
-        } else if path.to_string_lossy().contains(part) {
-            found.push(path);
-        }
-    }
-    found.sort();
-    found
-}
-
 fn remove_newest_segment(data: &Path) {
     fs::remove_file(newest_segment(data).unwrap()).unwrap();
 }
 
-fn flip_bit(file: &Path, place: usize) {
+pub(crate) fn flip_bit(file: &Path, place: usize) {
     let mut content = fs::read(file).unwrap();
     content[place] ^= 4;
     fs::write(file, content).unwrap();
@@ -60,7 +45,7 @@ fn damage_store(data: &Path) -> PathBuf {
     assert!(store.purge_removed(&groups).unwrap());
     drop(store);
     let size = |file: &PathBuf| fs::metadata(file).unwrap().len() as usize;
-    let tables = files(&data.join("store"), "/tables/");
+    let tables = files_below(&data.join("store"), "/tables/");
     let largest = tables.into_iter().max_by_key(size).unwrap();
     flip_bit(&largest, size(&largest) / 2);
     largest
@@ -83,7 +68,7 @@ async fn send_large_history(node: &TestNode, hours: i64) {
     node.admin(Method::POST, "/api/v1/events", batch).await;
 }
 
-async fn wait_for_finding(node: &TestNode, token: &str, kind: &str) {
+pub(crate) async fn wait_for_finding(node: &TestNode, token: &str, kind: &str) {
     wait_long_for(async || {
         let status = node.cli_as(token, &["status", "--json"]).stdout;
         let status = String::from_utf8_lossy(&status).into_owned();
@@ -93,7 +78,7 @@ async fn wait_for_finding(node: &TestNode, token: &str, kind: &str) {
     .await;
 }
 
-async fn node_with_site(environment: &[(&str, &str)]) -> (TestNode, String) {
+pub(crate) async fn node_with_site(environment: &[(&str, &str)]) -> (TestNode, String) {
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment);
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
@@ -150,7 +135,7 @@ async fn damaged_store_and_archive_are_found_and_repaired_without_an_operator() 
     let (mut nodes, token) = ring_of_three_with(SCRUBBING).await;
     send_large_history(&nodes[0], 60).await;
     wait_for_count(&nodes[0], &token, 60).await;
-    let archived = |data: &Path| files(&data.join("archive"), "table=events");
+    let archived = |data: &Path| files_below(&data.join("archive"), "table=events");
     wait_until(async || !archived(nodes[0].data.path()).is_empty()).await;
     let address = nodes[0].peer.clone();
     let data = nodes.remove(0).terminate().await;

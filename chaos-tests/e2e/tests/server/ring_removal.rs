@@ -13,7 +13,7 @@ use crate::{
     support::{
         TestNode, http_client,
         ring::{BROWSER, SITE, TIMEOUT, beacon, send, wait_for_count, wait_for_ring, wait_until},
-        serve, wait_for,
+        serve, wait_for, wait_long_for,
     },
 };
 
@@ -146,6 +146,12 @@ async fn drained_node_keeps_its_replica_until_the_new_one_has_the_archive() {
 
     fs::remove_dir(obstacle).unwrap();
     assert_command_succeeds(&old, &token, &["drain", "1"]);
+    // Retention and erasure no longer reach the old copies, so the node deletes them.
+    wait_long_for(async || {
+        ensure!(!old.path("archive").join(&files[0]).exists());
+        Ok(())
+    })
+    .await;
     drop(old.kill());
     assert_eq!(event_files(&new), files);
 }

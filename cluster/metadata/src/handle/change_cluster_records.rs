@@ -73,6 +73,32 @@ impl Metadata {
         }
     }
 
+    /// Applies `change` to the only record of its kind, or to the default if there is none yet.
+    ///
+    /// # Errors
+    /// Fails like [`Self::insert_cluster_record`] and [`Self::update_cluster_record`].
+    pub async fn change_single_record<T: ClusterRecord + Default>(
+        &self,
+        change: impl Fn(&mut T),
+        by: &Actor,
+        why: &str,
+    ) -> Result<T, MetadataError> {
+        self.read_barrier().await?;
+        let existing = self.view().cluster_records().single::<T>()?;
+        let stored = if let Some(id) = existing.map(|stored| stored.id) {
+            let change = |record: &mut T| {
+                change(record);
+                Ok(())
+            };
+            self.update_cluster_record(id, change, by, why).await?
+        } else {
+            let mut record = T::default();
+            change(&mut record);
+            self.insert_cluster_record(record, by, why).await?
+        };
+        Ok(stored.record)
+    }
+
     /// Removes a cluster record together with its descendants.
     ///
     /// # Errors

@@ -331,6 +331,22 @@ pub enum MetadataCommand {
     },
     /// Confirms that a restored site does not count an erasure's subject.
     ConfirmErasedInPlace { erasure: ErasureId },
+    /// Lets a site's retention delete its old visits too. See [`crate::SiteRetention::keeps_visits`].
+    ExpireVisits { site: SiteId },
+    /// Deletes a site but keeps its data, so that it can be restored.
+    DeleteSiteRestorably {
+        site: SiteId,
+        /// A random name that the site has until then.
+        placeholder: Domain,
+    },
+    /// Undoes [`Self::DeleteSiteRestorably`].
+    RestoreSite { site: SiteId },
+    /// Deletes all data of a restorable site.
+    PurgeDeletedSite {
+        site: SiteId,
+        /// The time of the deletion. The command is rejected if the site has been restored since.
+        deleted_at: UnixMillis,
+    },
 }
 
 impl MetadataCommand {
@@ -390,6 +406,10 @@ impl MetadataCommand {
             Self::RecordErasedInPlace { .. } | Self::ConfirmErasedInPlace { .. } => {
                 Feature::ErasureInPlace
             }
+            Self::ExpireVisits { .. } => Feature::KeptVisits,
+            Self::DeleteSiteRestorably { .. }
+            | Self::RestoreSite { .. }
+            | Self::PurgeDeletedSite { .. } => Feature::RestorableSites,
             _ => return None,
         })
     }
@@ -424,8 +444,12 @@ impl MetadataCommand {
             | Self::ActivateErasure { .. }
             | Self::RecordCleared { .. }
             | Self::ConfirmErasedInPlace { .. }
+            | Self::ExpireVisits { .. }
+            | Self::DeleteSiteRestorably { .. }
+            | Self::RestoreSite { .. }
             | Self::ConfirmGroupConverged { .. } => true,
             Self::AddSite { .. }
+            | Self::PurgeDeletedSite { .. }
             | Self::RenameSite { .. }
             | Self::SetSiteOptions { .. }
             | Self::SetKeepsSource { .. }
@@ -622,6 +646,14 @@ impl fmt::Display for MetadataCommand {
                 ErasureSubject::Site => write!(formatter, "erase site {site}"),
             },
             Self::DeleteSite { site } => write!(formatter, "delete site {site}"),
+            Self::DeleteSiteRestorably { site, .. } => {
+                write!(formatter, "delete site {site} restorably")
+            }
+            Self::RestoreSite { site } => write!(formatter, "restore site {site}"),
+            Self::PurgeDeletedSite { site, .. } => write!(formatter, "purge deleted site {site}"),
+            Self::ExpireVisits { site } => {
+                write!(formatter, "let the retention of site {site} delete visits")
+            }
             Self::ResolveErasure {
                 erasure, visitors, ..
             } => write!(

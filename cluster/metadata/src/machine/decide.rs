@@ -168,8 +168,20 @@ pub(crate) fn decide(
         }
         MetadataCommand::SetArchiveDays { site, archive_days } => {
             let site = rules.site(site)?.id;
-            let retention = SiteRetention { site, archive_days };
+            let retention = SiteRetention {
+                site,
+                archive_days,
+                keeps_visits: view.keeps_visits(site),
+            };
             Decision::change(CommandOutcome::Site(site), Change::Retention(retention))
+        }
+        MetadataCommand::ExpireVisits { site } => rules.expire_visits(site),
+        MetadataCommand::DeleteSiteRestorably { site, placeholder } => {
+            rules.delete_site_restorably(site, placeholder)
+        }
+        MetadataCommand::RestoreSite { site } => rules.restore_site(site),
+        MetadataCommand::PurgeDeletedSite { site, deleted_at } => {
+            rules.purge_deleted_site(site, deleted_at)
         }
         MetadataCommand::SetKeepsSource { site, keeps_source } => {
             let mut site = rules.site(site)?;
@@ -376,6 +388,15 @@ impl CommandRules<'_> {
         Decision::site(site)
     }
 
+    fn expire_visits(&self, site: SiteId) -> Result<Decision, MetadataError> {
+        let outcome = CommandOutcome::Site(self.site(site)?.id);
+        let Some(mut retention) = self.view.own_retention(site) else {
+            return Decision::unchanged(outcome);
+        };
+        retention.keeps_visits = false;
+        Decision::change(outcome, Change::Retention(retention))
+    }
+
     /// Checks only that the records are unchanged. The proposer has already validated the rows.
     fn write_records(
         &self,
@@ -467,7 +488,7 @@ impl CommandRules<'_> {
 
     /// Fails if events for the domain already reach another site. A site keeps the names that it has, because older
     /// versions allowed two sites whose names differ only in `www.`.
-    fn check_domain_available(
+    pub(crate) fn check_domain_available(
         &self,
         domain: &Domain,
         owner: Option<SiteId>,

@@ -46,7 +46,10 @@ impl CommandRules<'_> {
         if let Some(open) = self.open_erasure(id, &ErasureSubject::Site) {
             return Decision::unchanged(CommandOutcome::Erasure(open.id));
         }
-        let site = self.site(id)?;
+        let mut site = self.site(id)?;
+        if let Some(deleted) = self.view.deleted_site(id) {
+            site.domain = deleted.domain.clone();
+        }
         let (erasure, mut changes) = self.new_erasure(&site, ErasureSubject::Site)?;
         let outcome = CommandOutcome::Erasure(erasure.id);
         changes.push(Change::Erasure(Arc::new(Erasure {

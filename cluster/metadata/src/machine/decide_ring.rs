@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_proto::{NodeId, UnixMillis};
+use ringtail_proto::{Feature, NodeId, UnixMillis};
 
 use crate::{
     access::{
@@ -311,7 +311,18 @@ impl CommandRules<'_> {
             feature_gate: level,
             ..ring
         };
-        Decision::change(CommandOutcome::Done, Change::Ring(changed))
+        let mut changes = Vec::new();
+        // The retentions change first, so that no job sees the new level without them.
+        if !self.view.has_feature(Feature::VisitRetention) && level >= Feature::KeptVisits.level() {
+            let retentions = self.view.own_retentions().into_iter();
+            changes.extend(retentions.map(|mut retention| {
+                retention.keeps_visits = true;
+                Change::Retention(retention)
+            }));
+        }
+        changes.push(Change::Ring(changed));
+        let outcome = CommandOutcome::Done;
+        Ok(Decision { outcome, changes })
     }
 
     /// Returns the ring's state with `more` additional node ids allocated.

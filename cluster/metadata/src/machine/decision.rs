@@ -12,7 +12,8 @@ use crate::{
     records::{cluster_record::ClusterRow, record::RecordRow},
     ring::{cluster::Cluster, group_placement::GroupPlacement, node::Node, ring_state::RingState},
     site::{
-        Site, erasure::Erasure, generation_set::SiteGenerationSet, site_retention::SiteRetention,
+        Site, deleted_site::DeletedSite, erasure::Erasure, generation_set::SiteGenerationSet,
+        site_retention::SiteRetention,
     },
     view::MetadataView,
 };
@@ -33,6 +34,8 @@ pub(crate) enum Change {
     GenerationSet(Arc<SiteGenerationSet>),
     /// A retention of zero days means forever.
     Retention(SiteRetention),
+    /// Marks a site as deleted, or removes the mark.
+    DeletedSite(SiteId, Option<Arc<DeletedSite>>),
     Records(SiteId, Vec<RecordRow>),
     ClusterRecord(ClusterRow),
     RemoveClusterRecord(u64),

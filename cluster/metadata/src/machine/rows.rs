@@ -12,7 +12,8 @@
 //! | `token/` id | a join token |
 //! | `group/` id | a group's placement; absent while the group has only ever been on the first node |
 //! | `past/` id | the generations of a site that was reprocessed; version 2 while it has a successor |
-//! | `retention/` id | a site's archive retention; absent if it is unlimited |
+//! | `retention/` id | a site's archive retention; absent if it is unlimited; version 2 if it keeps visits |
+//! | `deleted/` id | the former names of a deleted site that can be restored |
 //! | `erasure/` id | an erasure's subject and progress |
 //! | `record/` site | the revision of the site's records |
 //! | `record/` site, kind, `/`, id | a record of a site: version byte, then JSON |
@@ -38,7 +39,7 @@ use crate::{
     ids::{ErasureId, JoinTokenId, KeyId},
     records::record::SiteRecords,
     ring::node::Node,
-    site::{Site, generation_set::SiteGenerationSet},
+    site::{Site, generation_set::SiteGenerationSet, site_retention::SiteRetention},
     versioned,
 };
 
@@ -55,6 +56,7 @@ const TOKEN: &[u8] = b"token/";
 const PLACEMENT: &[u8] = b"group/";
 const GENERATION_SET: &[u8] = b"past/";
 const RETENTION: &[u8] = b"retention/";
+const DELETED_SITE: &[u8] = b"deleted/";
 const ERASURE: &[u8] = b"erasure/";
 const RECORD: &[u8] = b"record/";
 const CLUSTER_RECORD: &[u8] = b"cluster-record/";
@@ -137,6 +139,10 @@ pub(crate) fn retention_row(site: SiteId) -> GroupKey {
     numbered(RETENTION, site.0)
 }
 
+pub(crate) fn deleted_site_row(site: SiteId) -> GroupKey {
+    numbered(DELETED_SITE, site.0)
+}
+
 pub(crate) fn erasure_row(erasure: ErasureId) -> GroupKey {
     numbered(ERASURE, erasure.0)
 }
@@ -169,6 +175,7 @@ pub(crate) enum RowFamily {
     Placements,
     GenerationSets,
     Retentions,
+    DeletedSites,
     Erasures,
     ClusterRecords,
     Audit,
@@ -184,6 +191,7 @@ impl RowFamily {
             Self::Placements => PLACEMENT,
             Self::GenerationSets => GENERATION_SET,
             Self::Retentions => RETENTION,
+            Self::DeletedSites => DELETED_SITE,
             Self::Erasures => ERASURE,
             Self::ClusterRecords => CLUSTER_RECORD,
             Self::Audit => AUDIT,
@@ -226,7 +234,7 @@ pub(crate) fn read_sites(
     })
 }
 
-/// Reads keys or audit records, whose rows have one more field in version 2.
+/// Reads a family whose rows have one more field in version 2.
 pub(crate) fn read_extended_family<T: DeserializeOwned>(
     snapshot: &dyn GroupSnapshot,
     subject: &str,
@@ -380,6 +388,11 @@ pub(crate) fn site_to_row(site: &Site) -> Bytes {
 /// Decodes the output of [`site_to_row`].
 pub(crate) fn site_from_row(row: &[u8]) -> Result<Site, MetadataError> {
     decode_extended::<_, 2>("site row", row)
+}
+
+/// Encodes a retention's row. Version 1 ends before [`SiteRetention::keeps_visits`].
+pub(crate) fn retention_to_row(retention: &SiteRetention) -> Bytes {
+    encode_extended::<_, 1>(retention, retention.keeps_visits)
 }
 
 /// Encodes a key's row. Version 1 ends before [`Key::parent`].

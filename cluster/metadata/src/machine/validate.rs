@@ -142,6 +142,10 @@ pub(crate) fn validate(command: &MetadataCommand) -> Result<(), MetadataError> {
         | MetadataCommand::AcceptGeneration { .. }
         | MetadataCommand::Erase { .. }
         | MetadataCommand::DeleteSite { .. }
+        | MetadataCommand::DeleteSiteRestorably { .. }
+        | MetadataCommand::RestoreSite { .. }
+        | MetadataCommand::PurgeDeletedSite { .. }
+        | MetadataCommand::ExpireVisits { .. }
         | MetadataCommand::ActivateErasure { .. }
         | MetadataCommand::ConfirmErasedInPlace { .. }
         | MetadataCommand::RecordCleared { .. }

@@ -85,7 +85,7 @@ pub trait NodeHealthSource: Send + Sync + 'static {
 /// A source of information about the replicas' own copies of the archive, which they fetch outside of Raft.
 #[async_trait]
 pub trait ReplicaArchives: Send + Sync + 'static {
-    /// Returns true if the node has every obtainable archive file that the group listed at `index`, or is too old to
+    /// Returns true if the node's replica is healthy and has every obtainable archive file that the group listed at `index`, or is too old to
     /// report that.
     async fn is_complete(&self, node: NodeId, group: GroupId, index: LogIndex) -> bool;
 }

@@ -163,7 +163,7 @@ impl PlacementReconciler {
     /// Raises the feature gate to the level that all nodes support, which excludes older binaries.
     async fn raise_gate(&self) -> Result<(), MetadataError> {
         let view = self.metadata.view();
-        let level = view.feature_level();
+        let level = view.safe_feature_level();
         if level <= view.feature_gate() {
             return Ok(());
         }

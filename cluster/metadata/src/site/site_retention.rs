@@ -10,4 +10,6 @@ pub struct SiteRetention {
     pub site: SiteId,
     /// Older events and visits are deleted. At least 1.
     pub archive_days: u32,
+    /// If true, only the archive's rows are deleted, as they were when the retention was set. Reports keep their visits.
+    pub keeps_visits: bool,
 }

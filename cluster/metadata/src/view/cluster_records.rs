@@ -16,6 +16,7 @@ use crate::{
     error::MetadataError,
     records::{
         cluster_record::{ClusterRecord, ClusterRow},
+        operations::SINGLE,
         record::Stored,
     },
 };
@@ -67,6 +68,14 @@ impl ClusterRecords {
         self.row_by_name(T::KIND, name)
             .map(|row| row.parse())
             .transpose()
+    }
+
+    /// Returns the only record of a kind that has at most one.
+    ///
+    /// # Errors
+    /// Fails if the record cannot be parsed.
+    pub fn single<T: ClusterRecord>(&self) -> Result<Option<Stored<T>>, MetadataError> {
+        self.by_name(SINGLE)
     }
 
     /// Returns up to `count_max` records whose names sort after `after`, in that order. Pass `""` for the first page.

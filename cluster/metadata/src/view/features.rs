@@ -39,6 +39,18 @@ impl MetadataView {
         members.map(|node| node.feature_level).min().unwrap_or(0)
     }
 
+    /// Returns the highest level that all members support and whose enabling deletes no data.
+    ///
+    /// [`Feature::VisitRetention`] makes existing retentions delete visits, unless [`Feature::KeptVisits`] comes with it.
+    #[must_use]
+    pub fn safe_feature_level(&self) -> u32 {
+        let level = self.feature_level();
+        let would_delete = level == Feature::VisitRetention.level()
+            && !self.has_feature(Feature::VisitRetention)
+            && !self.own_retentions().is_empty();
+        level - u32::from(would_delete)
+    }
+
     /// Returns the minimum feature level that a binary must support to be in the ring, because data may have been
     /// written at that level.
     #[must_use]

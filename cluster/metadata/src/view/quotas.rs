@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
-use ringtail_proto::{Quota, SiteId};
+use ringtail_proto::{Feature, Quota, SiteId};
 use serde_json::{Map, Value};
 
 use super::{MetadataView, sharded::Sharded};
@@ -96,16 +96,55 @@ impl MetadataView {
     /// and its quota.
     #[must_use]
     pub fn archive_days(&self, site: SiteId) -> Option<u32> {
-        let own = self.tables().retentions.get(&site);
+        self.shortest_retention(site, self.own_retention(site))
+    }
+
+    /// Returns the number of days after which a site's visits are replaced with their totals, or `None` if they stay.
+    #[must_use]
+    pub fn expiry_days(&self, site: SiteId) -> Option<u32> {
+        // The level is read first, because the retentions are marked before it changes.
+        if !self.has_feature(Feature::VisitRetention) {
+            return None;
+        }
+        let own = self.own_retention(site).filter(|own| !own.keeps_visits);
+        self.shortest_retention(site, own)
+    }
+
+    /// Returns the number of days after which a site's events leave the archive although their visits stay.
+    #[must_use]
+    pub fn truncation_days(&self, site: SiteId) -> Option<u32> {
+        let expires = self.has_feature(Feature::VisitRetention);
+        let own = self
+            .own_retention(site)
+            .filter(|own| own.keeps_visits || !expires);
+        own.map(|own| own.archive_days)
+    }
+
+    /// See [`SiteRetention::keeps_visits`].
+    #[must_use]
+    pub fn keeps_visits(&self, site: SiteId) -> bool {
+        self.own_retention(site).is_some_and(|own| own.keeps_visits)
+    }
+
+    fn shortest_retention(&self, site: SiteId, own: Option<SiteRetention>) -> Option<u32> {
         let own = own.map(|retention| retention.archive_days);
         let quota = self.quota(Some(site)).retention_days;
         own.into_iter().chain((quota > 0).then_some(quota)).min()
     }
 
-    /// Returns the sites with a limited retention, ordered by site. Other sites are only visited if the ring's defaults
+    pub(crate) fn own_retention(&self, site: SiteId) -> Option<SiteRetention> {
+        self.tables().retentions.get(&site)
+    }
+
+    /// Returns the retentions that sites have set themselves, in arbitrary order.
+    pub(crate) fn own_retentions(&self) -> Vec<SiteRetention> {
+        self.tables().retentions.values()
+    }
+
+    /// Returns the sites with a limited retention, ordered by id. Other sites are only visited if the ring's defaults
     /// limit the retention.
     #[must_use]
-    pub fn retentions(&self) -> Vec<SiteRetention> {
+    pub fn sites_with_retention(&self) -> Vec<SiteId> {
         let (tables, mut sites) = (self.tables(), Vec::new());
         if self.quota(None).retention_days > 0 {
             tables.sites.for_each(|site| sites.push(site.id));
@@ -115,11 +154,8 @@ impl MetadataView {
         }
         sites.sort_unstable();
         sites.dedup();
-        let retentions = sites.into_iter().filter_map(|site| {
-            let archive_days = self.archive_days(site)?;
-            Some(SiteRetention { site, archive_days })
-        });
-        retentions.collect()
+        sites.retain(|site| self.archive_days(*site).is_some());
+        sites
     }
 }
 
@@ -162,8 +198,8 @@ mod tests {
             [Some(site), Some(SiteId(8)), None].map(limits),
             [(3, 6), (5, 6), (5, 6)]
         );
-        let archive_days = 30;
-        assert_eq!(view.retentions(), [SiteRetention { site, archive_days }]);
+        assert_eq!(view.sites_with_retention(), [site]);
+        assert_eq!(view.archive_days(site), Some(30));
         put(&view, 1, Some(site), json!({"keys": 4}));
         assert_eq!(limits(Some(site)), (4, 6));
         assert!(view.tables().quotas.with_retention.lock().is_empty());

@@ -10,6 +10,7 @@ use crate::{
     error::MetadataError,
     site::{
         Site,
+        deleted_site::DeletedSite,
         generation_set::SiteGenerationSet,
         settings::{SettingsPush, settings_of},
         site_retention::SiteRetention,
@@ -62,6 +63,25 @@ impl MetadataView {
     #[must_use]
     pub fn site_count(&self) -> usize {
         self.tables().site_count.load(Ordering::Relaxed)
+    }
+
+    /// Returns true if the site is deleted but can be restored. Such a site keeps its data and its id, and must be hidden
+    /// from callers.
+    #[must_use]
+    pub fn is_deleted(&self, site: SiteId) -> bool {
+        self.deleted_site(site).is_some()
+    }
+
+    /// Returns the deletion of a site that can be restored.
+    #[must_use]
+    pub fn deleted_site(&self, site: SiteId) -> Option<Arc<DeletedSite>> {
+        self.tables().deleted_sites.get(&site)
+    }
+
+    /// Returns all deleted sites that can be restored, in arbitrary order.
+    #[must_use]
+    pub fn deleted_sites(&self) -> Vec<Arc<DeletedSite>> {
+        self.tables().deleted_sites.values()
     }
 
     /// Returns true if the ring has never had a site. A deleted site is detected by its erasure.
@@ -152,6 +172,7 @@ impl MetadataView {
         let tables = self.tables();
         tables.generation_sets.remove(&site);
         tables.retentions.remove(&site);
+        tables.deleted_sites.remove(&site);
         tables.records.remove(&site);
         tables.awaiting_settings.lock().remove(&site);
         let Some(former) = tables.sites.remove(&site) else {
@@ -167,6 +188,14 @@ impl MetadataView {
         self.tables()
             .generation_sets
             .insert(generation_set.site, generation_set);
+    }
+
+    pub(crate) fn put_deleted_site(&self, site: SiteId, deleted: Option<Arc<DeletedSite>>) {
+        let deleted_sites = &self.tables().deleted_sites;
+        match deleted {
+            Some(deleted) => deleted_sites.insert(site, deleted),
+            None => deleted_sites.remove(&site),
+        };
     }
 
     pub(crate) fn put_retention(&self, retention: SiteRetention) {

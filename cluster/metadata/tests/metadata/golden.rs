@@ -373,3 +373,37 @@ fn record_backup_command_matches_the_golden_bytes() {
         Ok(backup)
     );
 }
+
+#[test]
+fn commands_and_rows_of_level_8_match_the_golden_bytes() {
+    let (mut replica, site) = (Replica::new(), SiteId(1));
+    for command in commands().into_iter().take(4) {
+        replica.run(command).unwrap();
+    }
+    let raise = |level| MetadataCommand::RaiseFeatureGate { level };
+    let (archive_days, placeholder) = (30, domain("x.invalid"));
+    let delete = MetadataCommand::DeleteSiteRestorably { site, placeholder };
+    for command in [
+        describe(1, 8),
+        raise(6),
+        MetadataCommand::SetArchiveDays { site, archive_days },
+        raise(8),
+        delete.clone(),
+    ] {
+        replica.run(command).unwrap();
+    }
+    let deleted_at = UnixMillis(9_000);
+    let entries = [
+        MetadataCommand::ExpireVisits { site },
+        delete,
+        MetadataCommand::RestoreSite { site },
+        MetadataCommand::PurgeDeletedSite { site, deleted_at },
+    ]
+    .map(|command| entry(UnixMillis(1_000), command).to_log());
+    let mut rows = replica.rows();
+    rows.retain(|name, _| name.starts_with(b"retention/") || name.starts_with(b"deleted/"));
+    assert_eq!(rows.len(), 2);
+    let values = entries.into_iter().chain(rows.into_values());
+    let lines: String = values.map(|value| hex::encode(value) + "\n").collect();
+    assert_eq!(golden("level_8.hex", &lines), lines);
+}

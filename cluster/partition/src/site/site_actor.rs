@@ -1,6 +1,7 @@
 //! The actor of one site, which owns the in-memory state and handles each message type.
 
 mod checkpoint;
+mod deferral;
 mod messages;
 mod rebuild;
 mod residency;
@@ -23,6 +24,7 @@ use crate::{
     log_source::LogSource,
     machine::SiteMachineState,
     rows::change_record::{ChangeRecord, PendingVerdicts},
+    scrub::SiteCopy,
     site::{
         entry::{Slice, slices_of},
         lazy_rows::LazyRows,
@@ -35,7 +37,7 @@ use residency::Residency;
 use response::ActorResponse;
 
 pub(crate) use messages::{
-    Apply, BeginRewrite, Checkpoint, FinishRewrite, Hash, HashAt, Passivate, View,
+    Apply, BeginRewrite, Checkpoint, CloneState, FinishRewrite, Hash, HashAt, Passivate, View,
 };
 pub use messages::{CheckpointSummary, ViewAt};
 pub(crate) use rebuild::catch_panic;
@@ -63,6 +65,8 @@ pub(crate) struct SiteActor {
     revision: u64,
     charge: MemoryCharge,
     residency: Residency,
+    /// After a failure to load the site, the time until which entries are deferred without another attempt.
+    deferred_until_ms: u64,
 }
 
 impl Actor for SiteActor {
@@ -85,6 +89,7 @@ impl SiteActor {
             verdicts: PendingVerdicts::default(),
             charge: MemoryCharge::new(Arc::clone(&partition.memory)),
             residency: Residency::default(),
+            deferred_until_ms: 0,
             partition,
         }
     }
@@ -235,8 +240,12 @@ impl Handler<Apply> for SiteActor {
     fn handle(&mut self, message: Apply, _: &mut Self::Context) -> Self::Result {
         self.status.touch(self.partition.now_ms());
         let slices = message.slices;
-        self.respond(
-            move || slices.clone(),
+        if self.state.is_none() && self.partition.now_ms() < self.deferred_until_ms {
+            return ActorResponse::Ready(Ok(self.defer(&slices)));
+        }
+        let applied = Arc::clone(&slices);
+        let response = self.respond(
+            move || applied.clone(),
             |actor, codes| {
                 actor.publish_status();
                 // Readers of the store expect these rows once the entry is applied. After a failure, maintenance retries.
@@ -246,7 +255,13 @@ impl Handler<Apply> for SiteActor {
                 actor.preload_hot_state();
                 Ok(codes)
             },
-        )
+        );
+        match response {
+            ActorResponse::Ready(result) => ActorResponse::Ready(self.or_defer(result, &slices)),
+            ActorResponse::Pending(result) => ActorResponse::Pending(Box::pin(
+                result.map(move |result, actor: &mut Self, _| actor.or_defer(result, &slices)),
+            )),
+        }
     }
 }
 
@@ -320,6 +335,20 @@ impl Handler<Hash> for SiteActor {
                     hash: state.state_hash(rows)?,
                     index: state.applied(),
                 })
+            })
+        })
+    }
+}
+
+impl Handler<CloneState> for SiteActor {
+    type Result = ActorResponse<Result<SiteCopy, SiteError>>;
+
+    fn handle(&mut self, _: CloneState, _: &mut Self::Context) -> Self::Result {
+        self.with_state(|actor| {
+            Ok(SiteCopy {
+                state: actor.state.as_ref().map(|state| state.boxed_clone()),
+                rules: actor.partition.rules(actor.site),
+                rows: actor.reader(),
             })
         })
     }

@@ -47,13 +47,15 @@ pub(super) struct AddingMachine {
     pub(super) failing_loads: AtomicU64,
     /// Makes the next load report a damaged row.
     pub(super) finds_damage: AtomicBool,
+    /// The id of a site whose loads panic, or 0.
+    pub(super) panicking_site: AtomicU64,
 }
 
 /// A function that runs once, on the thread that encodes a checkpoint.
 pub(super) type CheckpointHook = Arc<Mutex<Option<Box<dyn FnOnce() + Send>>>>;
 
 /// A site's state. Ids since the last checkpoint are in memory, and older ones are in rows.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Adder {
     index: LogIndex,
     sum: u64,
@@ -100,11 +102,13 @@ impl AddingMachine {
 impl SiteMachine for AddingMachine {
     fn load(
         &self,
-        _: SiteGeneration,
+        site: SiteGeneration,
         _: &[u8],
         rows: &dyn RowReader,
     ) -> Result<Box<dyn SiteMachineState>, SiteMachineError> {
         self.loads.fetch_add(1, Ordering::Relaxed);
+        let panicking = self.panicking_site.load(Ordering::Relaxed);
+        assert_ne!(site.site.0, panicking, "injected panic during a load");
         if take_one(&self.failing_loads) {
             let message = "injected read error".to_owned();
             return Err(RowReadError { message }.into());
@@ -244,6 +248,10 @@ impl SiteMachineState for Adder {
             commands: self.commands,
             new_ids: self.new_ids.clone(),
         })
+    }
+
+    fn boxed_clone(&self) -> Box<dyn SiteMachineState> {
+        Box::new(self.clone())
     }
 
     fn state_hash(&self, rows: &dyn RowReader) -> Result<[u8; 32], SiteMachineError> {

@@ -281,7 +281,7 @@ fn transient_read_failure_delays_the_partition_without_stopping_it() {
 }
 
 #[test]
-fn persistent_read_failure_or_damaged_row_stops_the_partition() {
+fn persistent_read_failure_stops_the_partition() {
     run(async {
         let world = World::new();
         let process = world.start().await;
@@ -297,14 +297,56 @@ fn persistent_read_failure_or_damaged_row_stops_the_partition() {
             50 + 100 + 200 + 400 + 800 + 5_000
         );
     });
+}
+
+#[test]
+fn site_that_panics_while_it_loads_loses_nothing_and_does_not_stop_its_partition() {
+    for restarts in [false, true] {
+        run(async {
+            let world = World::new();
+            let mut process = world.start().await;
+            process.machine.panicking_site.store(1, Ordering::Relaxed);
+            for id in [1, 2, 2] {
+                process
+                    .apply(world.log.append_events(&[add(1, id), add(2, id)]))
+                    .await;
+            }
+            assert_eq!(process.sum(2).await.sum, 3);
+            assert_eq!(process.machine.loads.load(Ordering::Relaxed), 2);
+            world.advance_clock(10_000);
+            let report = process.run_maintenance().await;
+            assert_eq!((report.checkpoints, report.checkpoint_failures), (1, 1));
+            assert_eq!(process.partition.failure(), None);
+            assert_eq!(world.log.durable_index.load(Ordering::Relaxed), 0);
+
+            process.machine.panicking_site.store(0, Ordering::Relaxed);
+            if restarts {
+                process.kill().await;
+                process = world.start().await;
+            }
+            assert_eq!(process.sum(1).await.sum, 3);
+            let verdicts = process
+                .apply(world.log.append_events(&[add(1, 2), add(1, 3)]))
+                .await;
+            assert_eq!(verdicts, [Duplicate, Accepted]);
+        });
+    }
+}
+
+#[test]
+fn entries_of_a_site_with_a_damaged_row_wait_in_the_log() {
     run(async {
         let world = World::new();
         let process = world.start().await;
         process.machine.finds_damage.store(true, Ordering::Relaxed);
-        let entry = world.log.append_events(&[add(1, 1)]);
-        process.raft.apply(vec![entry]).await.unwrap_err();
-        assert_eq!(process.machine.loads.load(Ordering::Relaxed), 1);
-        assert!(process.partition.failure().is_some());
+        process.apply(world.log.append_events(&[add(1, 1)])).await;
+        assert_eq!(process.partition.failure(), None);
+        world.advance_clock(60_000);
+        let verdicts = process
+            .apply(world.log.append_events(&[add(1, 1), add(1, 2)]))
+            .await;
+        assert_eq!(verdicts, [Duplicate, Accepted]);
+        assert_eq!(process.sum(1).await.sum, 3);
     });
 }
 

@@ -133,7 +133,14 @@ impl AccessControl {
         self.shares.count_change(caller, self.now())
     }
 
-    fn check_not_suspended(&self, site: Option<SiteId>) -> Result<(), ApiError> {
+    /// Fails if the site is suspended or deleted.
+    fn check_in_service(&self, site: Option<SiteId>) -> Result<(), ApiError> {
+        if site.is_some_and(|site| self.metadata_view.is_deleted(site)) {
+            return Err(ApiError::new(
+                ErrorKind::Unauthenticated,
+                "the site was deleted",
+            ));
+        }
         if site.is_none() || !self.metadata_view.quota(site).suspended {
             return Ok(());
         }
@@ -155,7 +162,7 @@ impl AccessControl {
             (None, Some(link)) => ApiCaller::Link(link?),
             (None, None) => ApiCaller::Key(view.key_by_secret(secret, now)?),
         };
-        self.check_not_suspended(caller.only_site())?;
+        self.check_in_service(caller.only_site())?;
         Ok(caller)
     }
 
@@ -200,15 +207,14 @@ impl AccessControl {
     }
 
     fn accessible_site(&self, caller: &ApiCaller, domain: &str) -> Result<Arc<Site>, ApiError> {
-        let site = self
-            .metadata_view
-            .site_by_domain(domain)
-            .filter(|site| self.can_reach(caller, site.id));
+        let site = self.metadata_view.site_by_domain(domain).filter(|site| {
+            self.can_reach(caller, site.id) && !self.metadata_view.is_deleted(site.id)
+        });
         let site = site.ok_or_else(|| {
             ApiError::new(ErrorKind::NotFound, format!("there is no site {domain:?}"))
         })?;
         if caller.sites() != CallerSites::All {
-            self.check_not_suspended(Some(site.id))?;
+            self.check_in_service(Some(site.id))?;
         }
         Ok(site)
     }
@@ -247,13 +253,13 @@ impl AccessControl {
 
     /// Returns `true` if the site exists.
     pub(crate) fn site_exists(&self, site: SiteId) -> bool {
-        self.metadata_view.site(site).is_some()
+        self.metadata_view.site(site).is_some() && !self.metadata_view.is_deleted(site)
     }
 
     /// Fails if the caller's key, link or session has become invalid since it was authenticated, or if the site of a
     /// key or link was suspended.
     pub fn revalidate(&self, caller: &ApiCaller) -> Result<(), ApiError> {
-        self.check_not_suspended(caller.only_site())?;
+        self.check_in_service(caller.only_site())?;
         let (view, now) = (&self.metadata_view, self.clock.now());
         let rejection = match caller {
             ApiCaller::Account(account) => return self.current_session(account).map(drop),
@@ -282,7 +288,10 @@ impl AccessControl {
         if caller.account().is_some() {
             self.lease.require_recent().await?;
             caller.require_role(role, site.map_or(MemberTarget::Service, MemberTarget::Site))?;
-            self.check_not_suspended(site.filter(|_| !caller.is_operator()))?;
+            if site.is_some_and(|site| self.metadata_view.is_deleted(site)) {
+                return Err(ApiError::new(ErrorKind::NotFound, "the site was deleted"));
+            }
+            self.check_in_service(site.filter(|_| !caller.is_operator()))?;
         }
         self.revalidate(caller)
     }

@@ -19,7 +19,7 @@ use ringtail_metadata::{
     CommandOutcome, Domain, GoalCondition, GoalId, Metadata, MetadataCommand, MetadataError,
     MetadataView, OptionsChange, Scope, Site,
 };
-use ringtail_proto::{ErrorKind, SiteConfig, SiteId};
+use ringtail_proto::{ErrorKind, Feature, SiteConfig, SiteId};
 use ringtail_runtime::Clock;
 
 use crate::{
@@ -148,6 +148,16 @@ impl AdminService {
             claims::check(&self.metadata_view, caller, &site, name)?;
         }
         let site = site.id;
+        if change.keep_visits == Some(true) && !self.metadata_view.keeps_visits(site) {
+            let message =
+                "`keep_visits` cannot be turned on; raise `archive_days` or set it to 0 instead";
+            return Err(ApiError::invalid(message));
+        }
+        let expires_visits =
+            change.keep_visits == Some(false) && self.metadata_view.keeps_visits(site);
+        if expires_visits {
+            self.metadata_view.check_feature(Feature::KeptVisits)?;
+        }
         if let Some(domain) = name {
             self.execute(caller, MetadataCommand::RenameSite { site, domain })
                 .await?;
@@ -166,6 +176,10 @@ impl AdminService {
                 MetadataCommand::SetArchiveDays { site, archive_days },
             )
             .await?;
+        }
+        if expires_visits {
+            self.execute(caller, MetadataCommand::ExpireVisits { site })
+                .await?;
         }
         if let Some(keeps_source) = change.keep_source {
             self.execute(
@@ -310,6 +324,7 @@ fn needs_owner(change: &SitePatch) -> bool {
     change.domain.is_some()
         || change.aliases.is_some()
         || change.archive_days.is_some()
+        || change.keep_visits.is_some()
         || change.public.is_some()
         || change.embed_origins.is_some()
 }

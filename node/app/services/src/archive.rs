@@ -2,6 +2,7 @@
 
 mod desired_generations;
 mod erased_rows;
+mod former_groups;
 mod removals;
 mod store;
 
@@ -26,6 +27,7 @@ use crate::{
 
 pub use erased_rows::exclusions;
 pub(crate) use erased_rows::index_keys;
+pub(crate) use former_groups::FormerGroups;
 pub use store::ArchiveService;
 
 /// The maximum number of objects verified concurrently. Each is held in memory.
@@ -159,7 +161,7 @@ fn verification_document(
     }
 }
 
-fn object_document(object: &ArchiveObject) -> ArchiveObjectDocument {
+pub(crate) fn object_document(object: &ArchiveObject) -> ArchiveObjectDocument {
     ArchiveObjectDocument {
         path: String::from_utf8_lossy(&object.path).into_owned(),
         table: TableKind::from_stored(object.table).map(|table| table.name().to_owned()),

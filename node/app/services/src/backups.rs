@@ -1,10 +1,12 @@
 //! Online backups of the whole ring.
 //!
 //! The node that receives the request coordinates the backup. It has each partition uploaded by its leader, a few at a
-//! time, then uploads the metadata, and finally writes the manifest. If that node fails, no backup exists, but the next
-//! one reuses the uploaded parts. While a group has no majority, the node uploads its own replicas instead.
+//! time, then uploads the metadata, verifies all parts, and finally writes the manifest. If that node fails, no backup
+//! exists, but the next one reuses the uploaded parts. While a group has no majority, the node uploads its own replicas
+//! instead.
 
 mod job;
+mod schedule;
 mod service;
 mod survivor;
 mod tracker;
@@ -15,8 +17,8 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use ringtail_api_model::{LatestBackup, NewBackup};
 use ringtail_archive::StoreLocation;
-use ringtail_backup::SurvivingNode;
-use ringtail_metadata::{BACKUP_LOCATION_BYTES_MAX, Metadata, Scope};
+use ringtail_backup::{SURVIVOR_SUFFIX, SurvivingNode};
+use ringtail_metadata::{Actor, BACKUP_LOCATION_BYTES_MAX, Metadata, Scope};
 use ringtail_partition::SiteMachine;
 use ringtail_peers::Peers;
 use ringtail_proto::ErrorKind;
@@ -29,6 +31,8 @@ use crate::{
     ring::ClusterPoller,
 };
 
+pub(crate) use schedule::BackupAge;
+pub use schedule::BackupSchedule;
 pub(crate) use service::PeerBackupService;
 pub(crate) use upload::GroupUploader;
 
@@ -58,37 +62,33 @@ impl BackupService {
         request: &NewBackup,
     ) -> Result<LatestBackup, ApiError> {
         caller.require(Scope::Admin, None)?;
-        if request.to.len() > BACKUP_LOCATION_BYTES_MAX {
-            let message = format!("the backup URL exceeds {BACKUP_LOCATION_BYTES_MAX} bytes");
-            return Err(ApiError::invalid(message));
-        }
-        let location = StoreLocation::parse(&request.to).map_err(ApiError::invalid)?;
+        let job = self.new_job(&request.to, caller.actor(), "").await?;
+        let backup = Some(job.tracker.document());
+        tokio::spawn(async move { job.run().await });
+        Ok(LatestBackup { backup })
+    }
+
+    /// Registers a backup whose name ends in `suffix` as this node's latest.
+    async fn new_job(&self, to: &str, actor: Actor, suffix: &str) -> Result<BackupJob, ApiError> {
+        let location = parse_location(to)?;
         let lost_majority = self.find_lost_majority().await;
-        let tracker = {
-            let mut last = self.last.lock();
-            if let Some(tracker) = last.as_ref().filter(|last| !last.is_finished()) {
-                let message = format!("backup {} is already running", tracker.name);
-                return Err(ApiError::new(ErrorKind::Conflict, message));
-            }
-            let tracker = BackupTracker::new(self.clock.now(), location.to_string());
-            let tracker = Arc::new(match lost_majority {
-                Some(_) => tracker.with_survivor_suffix(),
-                None => tracker,
-            });
-            *last = Some(Arc::clone(&tracker));
-            tracker
-        };
-        let job = BackupJob {
+        let mut last = self.last.lock();
+        if let Some(tracker) = last.as_ref().filter(|last| !last.is_finished()) {
+            let message = format!("backup {} is already running", tracker.name);
+            return Err(ApiError::new(ErrorKind::Conflict, message));
+        }
+        // Listings and restores must show that a backup has only one node's replicas.
+        let suffix = lost_majority.as_ref().map_or(suffix, |_| SURVIVOR_SUFFIX);
+        let tracker = BackupTracker::new(self.clock.now(), location.to_string());
+        let tracker = Arc::new(tracker.with_suffix(suffix));
+        *last = Some(Arc::clone(&tracker));
+        Ok(BackupJob {
             backups: self.clone(),
-            to: request.to.clone(),
+            to: to.to_owned(),
             location,
-            actor: caller.actor(),
-            tracker: Arc::clone(&tracker),
+            actor,
+            tracker,
             lost_majority,
-        };
-        tokio::spawn(job.run());
-        Ok(LatestBackup {
-            backup: Some(tracker.document()),
         })
     }
 
@@ -100,4 +100,13 @@ impl BackupService {
             backup: last.map(|last| last.document()),
         })
     }
+}
+
+/// Parses the URL of a location for backups.
+pub fn parse_location(url: &str) -> Result<StoreLocation, ApiError> {
+    if url.len() > BACKUP_LOCATION_BYTES_MAX {
+        let message = format!("the backup URL exceeds {BACKUP_LOCATION_BYTES_MAX} bytes");
+        return Err(ApiError::invalid(message));
+    }
+    StoreLocation::parse(url).map_err(ApiError::invalid)
 }

@@ -1,5 +1,6 @@
 //! The API for erasing a person from a site, deleting a site, and following their progress.
 
+mod deleted_sites;
 mod job;
 
 use std::sync::Arc;
@@ -106,6 +107,14 @@ impl ErasureService {
         caller: &ApiCaller,
         domain: &str,
     ) -> Result<ErasureDocument, ApiError> {
+        let site = self.site_to_delete(caller, domain).await?;
+        self.check_room_for_deletion(caller)?;
+        end_defaults_of_site(&self.metadata, site, &caller.actor()).await?;
+        self.begin(caller, MetadataCommand::DeleteSite { site })
+            .await
+    }
+
+    async fn site_to_delete(&self, caller: &ApiCaller, domain: &str) -> Result<SiteId, ApiError> {
         self.metadata.read_barrier().await?;
         let site = self
             .access
@@ -119,26 +128,25 @@ impl ErasureService {
             );
             return Err(ApiError::new(ErrorKind::NotFound, message));
         }
-        let is_deletion = |it: &&Arc<Erasure>| it.is_open() && it.subject == ErasureSubject::Site;
-        if !caller.is_operator()
-            && self
-                .metadata
-                .view()
-                .erasures()
-                .iter()
-                .filter(is_deletion)
-                .count()
-                >= DELETIONS_MAX
-        {
-            return Err(ApiError::new(
-                ErrorKind::RateLimited,
-                "too many sites are being deleted; try again later",
-            ));
+        Ok(site.id)
+    }
+
+    fn check_room_for_deletion(&self, caller: &ApiCaller) -> Result<(), ApiError> {
+        if caller.is_operator() || self.open_deletions() < DELETIONS_MAX {
+            return Ok(());
         }
-        let site = site.id;
-        end_defaults_of_site(&self.metadata, site, &caller.actor()).await?;
-        self.begin(caller, MetadataCommand::DeleteSite { site })
-            .await
+        let message = "too many sites are being deleted; try again later";
+        Err(ApiError::new(ErrorKind::RateLimited, message))
+    }
+
+    fn open_deletions(&self) -> usize {
+        let is_deletion = |it: &&Arc<Erasure>| it.is_open() && it.subject == ErasureSubject::Site;
+        self.metadata
+            .view()
+            .erasures()
+            .iter()
+            .filter(is_deletion)
+            .count()
     }
 
     /// Returns the progress of an erasure.

@@ -8,6 +8,7 @@ use ringtail_runtime::JobRunner;
 use tokio::sync::Semaphore;
 
 use crate::{
+    archive::FormerGroups,
     backfill::BackfillJob,
     erasure::{ErasureJob, Residue, SEARCHES_MAX},
     registry::NodeServices,
@@ -17,9 +18,10 @@ use crate::{
 };
 
 const TIMEZONE_CHANGES_INTERVAL: Duration = Duration::from_secs(2);
+const DELETED_SITES_INTERVAL: Duration = Duration::from_secs(60);
 
 impl NodeServices {
-    /// Starts erasure, retention, backfill, changes of time zone, account cleanup, archiving, mirroring and the ring's gauges.
+    /// Starts all jobs of the services except the scrub, which has its own options.
     pub fn start_jobs(
         &self,
         jobs: &mut JobRunner,
@@ -39,6 +41,18 @@ impl NodeServices {
         jobs.spawn("monthly allowances", allowances);
         jobs.spawn("retention", retention_job(self).run());
         advance_timezone_changes(jobs, self);
+        purge_deleted_sites(jobs, self);
+        if let Some(schedule) = deps.backup_schedule.clone() {
+            let backups = self
+                .backups
+                .clone()
+                .run_schedule(schedule, deps.actor.clone());
+            jobs.spawn("scheduled backup", backups);
+        }
+        if deps.archive.is_local() {
+            let former_groups = FormerGroups::new(deps.clone(), self.ring.poller.clone());
+            jobs.spawn("former groups", former_groups.run());
+        }
         self.accounts.start_sweep(jobs, deps.actor.clone());
         export_ring_metrics(jobs, self.status.ring.clone());
         deps.archive
@@ -62,6 +76,15 @@ fn advance_timezone_changes(jobs: &mut JobRunner, services: &NodeServices) {
     jobs.every("time zone changes", TIMEZONE_CHANGES_INTERVAL, move || {
         let (reprocess, actor) = (reprocess.clone(), actor.clone());
         async move { reprocess.advance_timezone_changes(&actor).await }
+    });
+}
+
+fn purge_deleted_sites(jobs: &mut JobRunner, services: &NodeServices) {
+    let (erasures, deps) = (services.erasures.clone(), &services.deps);
+    let (clock, actor) = (Arc::clone(&deps.clock), deps.actor.clone());
+    jobs.every("deleted sites", DELETED_SITES_INTERVAL, move || {
+        let (erasures, clock, actor) = (erasures.clone(), Arc::clone(&clock), actor.clone());
+        async move { erasures.purge_due_sites(&*clock, &actor).await }
     });
 }
 

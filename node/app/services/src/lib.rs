@@ -9,6 +9,7 @@ pub mod accounts;
 pub mod admin;
 pub mod analyses;
 pub mod archive;
+pub mod authority;
 mod backfill;
 pub mod backups;
 pub mod data_api;
@@ -20,6 +21,7 @@ pub mod forecast;
 pub mod imports;
 pub mod ingest;
 mod jobs;
+mod log_flush;
 pub mod lookup;
 #[cfg_attr(not(feature = "mirror"), path = "mirror/disabled.rs")]
 pub mod mirror;

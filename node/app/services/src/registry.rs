@@ -1,13 +1,13 @@
 //! Builds the services of a node from its components.
 
-use std::sync::Arc;
+use std::{path::PathBuf, sync::Arc};
 
 use ringtail_backup::SurvivingNode;
 use ringtail_checkpoint::CheckpointStore;
 use ringtail_gateway::Gateway;
 use ringtail_membership::{
     MemberInterceptor, MembershipGuard, NodeHealthMonitor, NodeLifecycle, PeerHealth,
-    ReplicaManager, data_directory::NodeIdentity, fingerprint,
+    ReplicaManager, data_directory::NodeIdentity,
 };
 use ringtail_metadata::{Actor, Metadata};
 use ringtail_partition::{LogSource, Partitions, SiteMachine};
@@ -24,8 +24,9 @@ use crate::{
     admin::{AdminService, SettingsPusher},
     analyses::AnalysisService,
     archive::{ArchiveAdminService, ArchiveService},
+    authority::AuthorityService,
     backfill::BackfillTracker,
-    backups::{BackupService, GroupUploader, PeerBackupService},
+    backups::{BackupAge, BackupSchedule, BackupService, GroupUploader, PeerBackupService},
     data_api::DataApiService,
     erasure::ErasureService,
     imports::ImportService,
@@ -39,6 +40,7 @@ use crate::{
     reports::ReportService,
     reprocess::ReprocessService,
     ring::{ClusterOverview, ClusterPoller, NodeStatusService, RingAdminService},
+    scrub::ScrubService,
     setup_check::SetupCheckService,
     status::StatusService,
     subscriptions::{ARCHIVE_READS_MAX, EventStreamService, SubscriptionService},
@@ -84,6 +86,10 @@ pub struct NodeServices {
     pub reprocess: ReprocessService,
     /// Erasure of visitors, users and sites.
     pub erasures: ErasureService,
+    /// The search for damage, and the repair of lost archive files.
+    pub scrub: ScrubService,
+    /// The rotation of the ring's certificate authority.
+    pub authority: AuthorityService,
     /// The status of the node and the ring.
     pub status: StatusService,
 }
@@ -99,6 +105,12 @@ pub struct ServiceDeps {
     pub clock: Arc<dyn Clock>,
     /// The certificates of this node.
     pub credentials: Arc<NodeCredentials>,
+    /// The directory in which they are stored.
+    pub tls_directory: PathBuf,
+    /// The commit from which the binary was built.
+    pub commit: &'static str,
+    /// The settings of scheduled backups, if there are any.
+    pub backup_schedule: Option<BackupSchedule>,
     /// The connections to the other nodes.
     pub peers: Peers,
     /// Detects that this node was removed from the ring or is an outdated copy.
@@ -233,6 +245,12 @@ impl NodeServices {
                 archive_service: deps.archive.clone(),
             },
             subscriptions: subscriptions(deps, &access),
+            scrub: ScrubService {
+                deps: deps.clone(),
+                poller: poller(deps),
+                verification: Arc::default(),
+            },
+            authority: authority(deps),
             status: status(deps, access),
         }
     }
@@ -253,11 +271,18 @@ impl NodeServices {
             .add_service(members.restrict(self.sign_in.server()))
             .add_service(members.restrict(self.setup_checks.server()))
             .add_service(members.restrict(event_streams.server()))
-            .add_service(members.restrict(uploads.server()));
+            .add_service(members.restrict(uploads.server()))
+            .add_service(members.restrict(self.scrub.clone().server()))
+            .add_service(members.restrict(self.authority.clone().server()));
         match self.deps.archive.objects() {
             Some(objects) => routes.add_service(members.restrict(objects.server())),
             None => routes,
         }
+    }
+
+    /// Returns the archive of this node.
+    pub const fn archive_service(&self) -> &ArchiveService {
+        &self.deps.archive
     }
 
     /// Returns the health of the other nodes, as this node sees it.
@@ -285,7 +310,17 @@ fn ring(deps: &ServiceDeps, access: &AccessControl) -> RingAdminService {
         partitions: Arc::clone(&deps.partitions),
         poller: poller(deps),
         node_health: Arc::clone(&deps.node_health),
-        fingerprint: fingerprint(&deps.credentials).into(),
+        credentials: Arc::clone(&deps.credentials),
+    }
+}
+
+fn authority(deps: &ServiceDeps) -> AuthorityService {
+    AuthorityService {
+        metadata: deps.metadata.clone(),
+        credentials: Arc::clone(&deps.credentials),
+        directory: deps.tls_directory.clone(),
+        peers: deps.peers.clone(),
+        poller: poller(deps),
     }
 }
 
@@ -344,6 +379,7 @@ fn poller(deps: &ServiceDeps) -> ClusterPoller {
 fn node_status_service(deps: &ServiceDeps) -> NodeStatusService {
     NodeStatusService {
         node: deps.identity.node,
+        commit: deps.commit,
         metadata: deps.metadata.clone(),
         health: Arc::clone(&deps.health),
         raft: Arc::clone(&deps.raft),
@@ -373,6 +409,12 @@ fn status(deps: &ServiceDeps, access: AccessControl) -> StatusService {
         mirror_service: deps.mirror.clone(),
         gateway: Arc::clone(&deps.gateway),
         ring: ClusterOverview {
+            partitions: Arc::clone(&deps.partitions),
+            backup_age: BackupAge::new(
+                deps.metadata.view(),
+                Arc::clone(&deps.clock),
+                deps.backup_schedule.as_ref(),
+            ),
             router: deps.router.clone(),
             metadata: deps.metadata.clone(),
             health: peer_health(deps),

@@ -22,7 +22,7 @@ use ringtail_membership::is_clock_settled;
 use ringtail_metadata::{Metadata, MetadataView, Site};
 use ringtail_partition::{Partitions, ViewAt};
 use ringtail_proto::{
-    Feature, Generation, SiteGeneration, SiteId, UnixMillis,
+    Generation, SiteGeneration, SiteId, UnixMillis,
     stored::{SiteCommand, site_command::Change},
 };
 use ringtail_router::Router;
@@ -113,10 +113,7 @@ impl RetentionJob {
         let mut checks = BTreeMap::new();
         loop {
             ticks.tick().await;
-            // Older nodes do not know the expiry command.
-            if self.metadata.view().has_feature(Feature::VisitRetention) {
-                checks = self.round(checks).await;
-            }
+            checks = self.round(checks).await;
         }
     }
 
@@ -126,8 +123,7 @@ impl RetentionJob {
         mut previous: BTreeMap<SiteId, SiteCheck>,
     ) -> BTreeMap<SiteId, SiteCheck> {
         let mut checks = BTreeMap::new();
-        for retention in self.metadata.view().retentions() {
-            let id = retention.site;
+        for id in self.metadata.view().sites_with_retention() {
             let (Some(site), Some(policy)) = (self.metadata.view().site(id), self.policy(id))
             else {
                 continue;
@@ -155,10 +151,10 @@ impl RetentionJob {
         checks
     }
 
-    /// Returns a site's policy, or `None` if it has no retention or this node does not lead its group.
+    /// Returns a site's policy, or `None` if its visits do not expire or this node does not lead its group.
     fn policy(&self, site: SiteId) -> Option<Policy> {
         let view = self.metadata.view();
-        let days = view.archive_days(site)?;
+        let days = view.expiry_days(site)?;
         let last_generation = last_generation(&view, site);
         let is_leader = self.partitions.is_leader(view.group_of(site));
         is_leader.then_some(Policy {

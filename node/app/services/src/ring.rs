@@ -17,12 +17,13 @@ use ringtail_api_model::{
     JoinTokenDocument, NewJoinToken, RingChange, RingDocument, RingSettingsDocument,
     StateHashesDocument, TextId,
 };
-use ringtail_membership::NodeHealthMonitor;
+use ringtail_membership::{NodeHealthMonitor, fingerprint};
 use ringtail_metadata::{
     Metadata, MetadataCommand, NodeState, PeerReachability, Scope,
     reconcile::{ReplicaArchives, drain_progress},
 };
 use ringtail_partition::Partitions;
+use ringtail_peers::NodeCredentials;
 use ringtail_proto::{ErrorKind, NodeId, SiteId};
 
 use self::{
@@ -58,8 +59,8 @@ pub struct RingAdminService {
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) poller: ClusterPoller,
     pub(crate) node_health: Arc<NodeHealthMonitor>,
-    /// The fingerprint of the ring's certificate authority, which new nodes verify.
-    pub(crate) fingerprint: Arc<str>,
+    /// Provides the fingerprint of the ring's certificate authority, which new nodes verify.
+    pub(crate) credentials: Arc<NodeCredentials>,
 }
 
 impl RingAdminService {
@@ -81,7 +82,7 @@ impl RingAdminService {
             id: TextId(token.id.0),
             name: token.name.clone(),
             expires: api_time(token.expires),
-            token: format!("{}.{}", secret.expose(), self.fingerprint),
+            token: format!("{}.{}", secret.expose(), fingerprint(&self.credentials)),
         })
     }
 
@@ -127,6 +128,7 @@ impl RingAdminService {
         let mut warnings = Vec::new();
         if matches!(state, NodeState::Draining | NodeState::Left) {
             warnings.extend(self.check_replica_loss(node, state, is_forced).await?);
+            warnings.extend(self.unhealthy_others(node));
         }
         if state == NodeState::Left {
             // A removal that would be rejected must not interrupt the node.
@@ -147,7 +149,28 @@ impl RingAdminService {
         Ok(ChangedNodeDocument { node, warnings })
     }
 
-    /// Returns the source from which the group reconciler learns whether a replica has its archive.
+    /// Returns a warning for each other node with damage. The groups that it hosts keep their replicas on `node` until it
+    /// is repaired.
+    fn unhealthy_others(&self, node: NodeId) -> Vec<String> {
+        let view = self.metadata.view();
+        let (groups, nodes) = (view.hosted_by(node), view.nodes());
+        let others = nodes
+            .iter()
+            .filter(|other| other.id != node && other.is_active());
+        let warnings = others.filter_map(|other| {
+            let faults = self.node_health.replica_faults(other.id)?;
+            let is_intact = groups.iter().all(|group| faults.is_intact(*group));
+            (!is_intact).then(|| {
+                format!(
+                    "node {} has replicas that are not healthy, so node {node} is still needed",
+                    other.id
+                )
+            })
+        });
+        warnings.collect()
+    }
+
+    /// Returns the source from which the group reconciler learns whether a replica is healthy and has its archive.
     pub fn replica_archives(&self) -> Arc<dyn ReplicaArchives> {
         Arc::new(ArchivePoller::new(self.poller.clone()))
     }

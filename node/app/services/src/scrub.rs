@@ -1,132 +1,127 @@
-//! The job that reads a node's store and local archive in the background, so that damage is found while other copies
-//! still exist. It only reads: the store and the archive record a failed read, and their repair starts from there.
+//! The scrub, which finds damage while other copies still exist. It reads a node's log, store and local archive, and
+//! compares the replicas of each partition.
+//!
+//! The store, the log and the archive record a failed read, and their repair starts from there. A replica that differs
+//! from the majority is marked as damaged.
 
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+mod comparison;
+mod files;
+mod log_repair;
+mod lost_files;
+mod peer_service;
+mod throttle;
+mod verdict;
+mod verification;
 
-use bytes::Bytes;
-use ringtail_checkpoint::{CheckpointStore, StoreError};
+use std::{sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use ringtail_api_model::VerificationDocument;
 use ringtail_metadata::METADATA_GROUP;
-use ringtail_partition::Partitions;
-use ringtail_proto::GroupId;
-use ringtail_runtime::{Clock, JobRunner, spawn_background};
+use ringtail_proto::{GroupId, NodeId, SiteId};
+use ringtail_runtime::JobRunner;
 use tokio::time::sleep;
 
-use crate::{archive::ArchiveService, registry::NodeServices};
+use self::throttle::Throttle;
+use crate::{ServiceDeps, ring::ClusterPoller};
 
+/// The delay of the comparison that follows a start, in which the replicas find their leaders.
+const START_DELAY: Duration = Duration::from_secs(5);
 /// The longest delay before the first pass. A node that has just started has more urgent work.
 const FIRST_DELAY_MAX: Duration = Duration::from_secs(600);
-/// The bytes of rows that are read in one step.
-const STEP_BYTES: u64 = 1 << 20;
 
 /// The schedule and the cost of the scrub.
 #[derive(Clone, Copy, Debug)]
 pub struct ScrubOptions {
     /// The pause between two passes.
     pub interval: Duration,
-    /// The share of the time, from 1 to 100, that a pass spends reading. Zero disables the scrub.
+    /// The share of the time, from 1 to 100, that a pass spends working. Zero disables the scrub.
     pub percent: u32,
 }
 
-impl NodeServices {
-    /// Starts the scrub, unless it is disabled.
-    pub fn start_scrub(&self, jobs: &mut JobRunner, options: ScrubOptions) {
-        if options.percent == 0 {
-            return;
+/// Checks this node in the background, and the whole ring on request.
+#[derive(Clone)]
+pub struct ScrubService {
+    pub(crate) deps: ServiceDeps,
+    pub(crate) poller: ClusterPoller,
+    /// The latest verification that this node has coordinated.
+    pub(crate) verification: Arc<Mutex<Option<VerificationDocument>>>,
+}
+
+impl ScrubService {
+    /// Starts the scrub, unless it is disabled, and the repair of the log.
+    pub fn start(&self, jobs: &mut JobRunner, options: ScrubOptions) {
+        jobs.spawn("log repair", log_repair::run(self.deps.clone()));
+        if options.percent > 0 {
+            jobs.spawn("scrub", self.clone().run(options));
         }
-        let job = ScrubJob {
-            options,
-            clock: Arc::clone(&self.deps.clock),
-            store: Arc::clone(&self.deps.store),
-            partitions: Arc::clone(&self.deps.partitions),
-            archive_service: self.deps.archive.clone(),
-        };
-        jobs.spawn("scrub", job.run());
     }
-}
 
-struct ScrubJob {
-    options: ScrubOptions,
-    clock: Arc<dyn Clock>,
-    store: Arc<dyn CheckpointStore>,
-    partitions: Arc<Partitions>,
-    archive_service: ArchiveService,
-}
-
-impl ScrubJob {
-    async fn run(self) {
-        sleep(self.options.interval.min(FIRST_DELAY_MAX)).await;
+    async fn run(self, options: ScrubOptions) {
+        let throttle = &mut Throttle::new(options.percent);
+        // No checksum covers all of the store's journal, and only a start reads it.
+        sleep(START_DELAY).await;
+        for group in self.deps.partitions.hosted() {
+            if self.voters(group).len() > 1 {
+                self.compare_in_background(group, throttle).await;
+            }
+        }
+        sleep(options.interval.min(FIRST_DELAY_MAX)).await;
         loop {
-            for group in [METADATA_GROUP].into_iter().chain(self.partitions.hosted()) {
-                if let Err(error) = self.read_rows(group).await {
-                    tracing::warn!(%group, %error, "scrub: cannot read the rows of a group");
-                }
-                self.read_objects(group).await;
-            }
-            let seconds = self.clock.now().0 / 1_000;
+            self.pass(throttle).await;
+            let seconds = self.deps.clock.now().0 / 1_000;
             metrics::gauge!("ringtail_checkpoint_scrub_finished_unix_seconds").set(seconds as f64);
-            sleep(self.options.interval).await;
+            sleep(options.interval).await;
         }
     }
 
-    async fn read_rows(&self, group: GroupId) -> Result<(), StoreError> {
-        let mut last: Option<Bytes> = None;
-        while group == METADATA_GROUP || self.partitions.group(group).is_ok() {
-            let store = Arc::clone(&self.store);
-            // Each step takes a new snapshot, because an old one would keep erased rows on disk.
-            let step = move || {
-                let snapshot = store.group(group)?.snapshot();
-                snapshot.rows_after(last.as_deref(), STEP_BYTES)
-            };
-            // The task is only cancelled when the node stops.
-            let Ok(rows) = self.throttled(spawn_background(step)).await else {
-                break;
-            };
-            last = rows?.pop().map(|(key, _)| key);
-            if last.is_none() {
-                break;
+    async fn pass(&self, throttle: &mut Throttle) {
+        for finding in self.check_log(throttle).await {
+            tracing::warn!(finding, "scrub: found a fault in the log");
+        }
+        let (partitions, node) = (&self.deps.partitions, self.deps.identity.node);
+        for group in [METADATA_GROUP].into_iter().chain(partitions.hosted()) {
+            // A bucket checks its own data, and the transfer would be paid for every day.
+            let reads_archive = self.deps.archive.is_local();
+            for finding in self.check_group(group, reads_archive, throttle).await {
+                tracing::warn!(%group, finding, "scrub: found a fault in a replica");
             }
-        }
-        Ok(())
-    }
-
-    /// Reads the objects of a local archive. A bucket checks its own data, and each replica would pay for the transfer.
-    async fn read_objects(&self, group: GroupId) {
-        let archive = self.archive_service.archive();
-        let Some(archive) = archive.filter(|_| self.archive_service.is_local()) else {
-            return;
-        };
-        for object in self.partitions.archive_objects(group).unwrap_or_default() {
-            if let Err(error) = self.throttled(archive.scrub(&object)).await {
-                // The object may have been merged in the meantime. The archive reports actual damage.
-                tracing::debug!(%group, %error, "scrub: cannot read an object");
+            // A node reports a difference until it has seen that it is gone.
+            let has_differed = self
+                .deps
+                .node_health
+                .site_faults(node)
+                .differing
+                .contains(&group);
+            if group != METADATA_GROUP && (partitions.is_leader(group) || has_differed) {
+                self.compare_in_background(group, throttle).await;
             }
         }
     }
 
-    /// Runs a step, and then pauses in proportion to the time that it took.
-    async fn throttled<T>(&self, step: impl Future<Output = T>) -> T {
-        let started = Instant::now();
-        let result = step.await;
-        sleep(pause_after(started.elapsed(), self.options.percent)).await;
-        result
+    async fn compare_in_background(&self, group: GroupId, throttle: &mut Throttle) {
+        let comparison = self.compare(group, throttle).await;
+        for finding in comparison.differences {
+            tracing::error!(%group, node = finding.node, finding.text, "scrub: a replica is wrong");
+        }
+        for finding in comparison.omissions {
+            tracing::info!(%group, node = finding.node, finding.text, "scrub: a comparison is incomplete");
+        }
     }
-}
 
-fn pause_after(work: Duration, percent: u32) -> Duration {
-    work * 100_u32.saturating_sub(percent) / percent
-}
+    fn voters(&self, group: GroupId) -> Vec<NodeId> {
+        let placement = self.deps.metadata.view().placement();
+        let voters = placement.get(&group).map(|it| it.voters.clone());
+        voters.unwrap_or_default()
+    }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn pause_keeps_the_work_within_its_share() {
-        let work = Duration::from_millis(20);
-        assert_eq!(work + pause_after(work, 2), Duration::from_secs(1));
-        assert_eq!(pause_after(work, 100), Duration::ZERO);
+    /// Returns the sites of a group, in order.
+    fn sites_of(&self, group: GroupId) -> Vec<SiteId> {
+        let (slots, mut sites) = (self.deps.partitions.slots(), Vec::new());
+        self.deps.metadata.view().for_each_site(|site| {
+            sites.extend(Some(site.id).filter(|site| slots.group_of(*site) == group));
+        });
+        sites.sort_unstable();
+        sites
     }
 }

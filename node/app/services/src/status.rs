@@ -76,6 +76,7 @@ impl StatusService {
             node: NodeUsageDocument {
                 id: self.identity.node.0,
                 cluster: self.identity.cluster.to_string(),
+                commit: self.poller.own.commit.to_owned(),
                 sites: self.metadata_view.site_count(),
                 keys: self.metadata_view.key_count(),
                 bytes_in_flight: self.router.bytes_in_flight(),
@@ -97,6 +98,7 @@ impl StatusService {
                 drops_not_kept: self.gateway.drops_not_stored().values().sum(),
             },
             archive: self.archive_service.document(),
+            last_backup: self.ring.backup_age.document(),
             renewals: self.backfills.document(&self.metadata_view),
             lists: lists(),
             metadata: self

@@ -4,12 +4,15 @@ use std::any::Any;
 
 use ringtail_analytics::{
     GenerationState, RollUpError, RowError, RuleSetError, SiteHeader, StateError, archived_visits,
-    roll_up,
+    check_rollups, roll_up,
 };
 use ringtail_partition::{
-    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState, SiteMemory,
+    ApplyAt, DirtyState, ReplicaHash, SiteChange, SiteMachine, SiteMachineError, SiteMachineState,
+    SiteMemory,
 };
-use ringtail_proto::{LogIndex, RowReader, RowWrite, SiteGeneration, SiteId, Verdict, VisitPart};
+use ringtail_proto::{
+    HourStart, LogIndex, RowReader, RowWrite, SiteGeneration, SiteId, Verdict, VisitPart,
+};
 
 use crate::shared_rules::shared_rules;
 
@@ -44,12 +47,18 @@ impl SiteMachine for Aggregator {
             return Ok(Vec::new());
         };
         let (zone, key) = (&header.zone, header.sketch_key);
-        roll_up(rows, zone, hot_from, key, ROLL_UP_DAYS_MAX).map_err(|error| match error {
-            RollUpError::Read(error) => SiteMachineError::Read(error),
-            corruption => SiteMachineError::Damaged {
-                message: corruption.to_string(),
-            },
-        })
+        roll_up(rows, zone, hot_from, key, ROLL_UP_DAYS_MAX).map_err(roll_up_error)
+    }
+
+    fn check_rollups(
+        &self,
+        rows: &dyn RowReader,
+        from: HourStart,
+    ) -> Result<Option<(Vec<RowWrite>, HourStart)>, SiteMachineError> {
+        match SiteHeader::load(rows).map_err(state_error)? {
+            Some(header) => check_rollups(rows, &header, from).map_err(roll_up_error),
+            None => Ok(None),
+        }
     }
 
     fn visits(&self, row: &[u8]) -> Result<Vec<VisitPart>, SiteMachineError> {
@@ -132,6 +141,28 @@ impl SiteMachineState for AggregatedSite {
 
     fn state_hash(&self, rows: &dyn RowReader) -> Result<[u8; 32], SiteMachineError> {
         self.0.state_hash(rows).map_err(state_error)
+    }
+
+    fn replica_hash(&self, rows: &dyn RowReader) -> Result<ReplicaHash, SiteMachineError> {
+        let hashes = self.0.content_hashes(rows).map_err(state_error)?;
+        Ok(ReplicaHash {
+            exact: hashes.exact,
+            totals: hashes.totals,
+            has_folded_values: hashes.has_folded_values,
+        })
+    }
+
+    fn boxed_clone(&self) -> Box<dyn SiteMachineState> {
+        Box::new(Self(self.0.clone()))
+    }
+}
+
+fn roll_up_error(error: RollUpError) -> SiteMachineError {
+    match error {
+        RollUpError::Read(error) => SiteMachineError::Read(error),
+        corruption => SiteMachineError::Damaged {
+            message: corruption.to_string(),
+        },
     }
 }
 

@@ -84,10 +84,11 @@ pub use rules::{
 };
 pub use settings::AppliedSettings;
 pub use state::{
-    DICTIONARY_BYTES_MAX, ErasedEventSearch, ErasurePlan, ErasurePlanner, ExpiryBounds,
-    HistoryItem, IMPORT_SOURCES_MAX, ImportProgress, LATE_EVENTS_HARD_MAX, LATE_EVENTS_MAX,
-    PlanError, RECENT_MINUTES, RangeVersion, RecentCell, RecentTable, SiteErasures, SiteHeader,
-    SiteState, SiteView, StateError, VisitSpan, discard_unreadable_hot_state,
+    ContentHashes, DICTIONARY_BYTES_MAX, ErasedEventSearch, ErasurePlan, ErasurePlanner,
+    ExpiryBounds, HistoryItem, IMPORT_SOURCES_MAX, ImportProgress, LATE_EVENTS_HARD_MAX,
+    LATE_EVENTS_MAX, PlanError, RECENT_MINUTES, RangeVersion, RecentCell, RecentTable,
+    SiteErasures, SiteHeader, SiteState, SiteView, StateError, VisitSpan, check_rollups,
+    discard_unreadable_hot_state,
 };
 pub use values::Values;
 pub use visit::{extras::ItemField, hit_sum::HitSelection, sums::SEGMENT_HITS_MAX};

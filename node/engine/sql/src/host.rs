@@ -117,6 +117,7 @@ impl RingAccess {
             // Exclude matches by alias, because the `site` column holds only the main domain.
             sites.retain(|site| domains.iter().any(|domain| *domain == *site.domain));
         }
+        sites.retain(|site| !metadata.is_deleted(site.id));
         sites.sort_by_key(|site| site.id);
         sites.dedup_by_key(|site| site.id);
         sites

@@ -29,6 +29,7 @@ mod policy;
 mod quotas;
 mod rates;
 mod records;
+mod repair;
 mod reports;
 mod reprocess;
 mod ring;
@@ -41,8 +42,8 @@ mod teams;
 pub use self::{
     accounts::*, alerts::*, analyses::*, archive::*, catalog::*, collect::*, common::*,
     data_api::*, erasures::*, events::*, forecast::*, imported_totals::*, imports::*, keys::*,
-    overview::*, policy::*, quotas::*, rates::*, records::*, reports::*, reprocess::*, ring::*,
-    routes::*, sites::*, sources::*, status::*, teams::*,
+    overview::*, policy::*, quotas::*, rates::*, records::*, repair::*, reports::*, reprocess::*,
+    ring::*, routes::*, sites::*, sources::*, status::*, teams::*,
 };
 
 /// The OpenAPI document of the HTTP API.

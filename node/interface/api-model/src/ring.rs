@@ -69,6 +69,10 @@ pub struct RingNodeDocument {
     pub health: Option<String>,
     /// The version of the node's binary.
     pub version: Option<String>,
+    /// The commit from which it was built, or null if the node does not report it.
+    #[serde(default)]
+    #[schema(required)]
+    pub commit: Option<String>,
     /// The offset of the node's clock from the clock of the responding node.
     pub clock_offset_ms: Option<i64>,
     /// The free space on the node's disk.

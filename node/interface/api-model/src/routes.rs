@@ -252,11 +252,21 @@ routes! {
         /// Renames, pauses or configures a site.
         ///
         /// The status is 409 if a name belongs to another site, with or without `www.`, or if the site's quota does not
-        /// let the caller claim it. An editor cannot change `domain`, `aliases`, `archive_days`, `public` or
-        /// `embed_origins`.
+        /// let the caller claim it. An editor cannot change `domain`, `aliases`, `archive_days`, `keep_visits`,
+        /// `public` or `embed_origins`.
         ChangeSite: PATCH "/api/v1/sites/{domain}", AdminSite { body::<SitePatch>(), json::<SiteDocument>(200) }
         /// Deletes a site and starts purging its data.
         DeleteSite: DELETE "/api/v1/sites/{domain}", OwnSite { json::<ErasureDocument>(202) }
+        /// Deletes a site but keeps its data for seven days, in which it can be restored.
+        ///
+        /// The site counts no events and has no reports, and its domain is available at once.
+        DeleteSiteRestorably: POST "/api/v1/sites/{domain}/delete-restorably", OwnSite { json::<DeletedSiteDocument>(200) }
+        /// Lists the deleted sites that the caller owns and can restore.
+        ListDeletedSites: GET "/api/v1/deleted-sites", AccountOrOperator { json::<DeletedSiteList>(200) }
+        /// Restores a deleted site. The status is 409 if another site has its domain.
+        RestoreSite: POST "/api/v1/deleted-sites/{id}/restore", AccountOrOperator { json::<SiteDocument>(200) }
+        /// Starts purging the data of a deleted site now.
+        PurgeSite: DELETE "/api/v1/deleted-sites/{id}", AccountOrOperator { json::<ErasureDocument>(202) }
         /// Lists the goals of a site.
         ListGoals: GET "/api/v1/sites/{domain}/goals", ViewSite { json::<GoalList>(200) }
         /// Adds a goal, which also counts past events. A site holds up to 100 goals.
@@ -626,6 +636,16 @@ routes! {
         ChangeRing: PATCH "/api/v1/ring", AdminGlobal { body::<RingChange>(), json::<RingSettingsDocument>(200) }
         /// Returns a hash of every site's state on this node. This reads all sites, so use it only for checks.
         GetStateHashes: GET "/api/v1/ring/hashes", AdminGlobal { json::<StateHashesDocument>(200) }
+        /// Starts to check the files of all nodes and to compare the replicas. Damage is then repaired in the background.
+        ///
+        /// If this node is already running a verification, the response is its progress.
+        StartVerification: POST "/api/v1/ring/verification", AdminGlobal { json::<LatestVerification>(202) }
+        /// Returns the progress of this node's latest verification.
+        GetVerification: GET "/api/v1/ring/verification", AdminGlobal { json::<LatestVerification>(200) }
+        /// Replaces the ring's certificate authority. Earlier join tokens become invalid.
+        ///
+        /// The status is 503 unless all nodes respond. The ring keeps working after a failure; repeat the request.
+        RotateAuthority: POST "/api/v1/ring/authority/rotate", AdminGlobal { json::<AuthorityDocument>(200) }
         /// Creates a token with which one node can join.
         AddJoinToken: POST "/api/v1/ring/tokens", AdminGlobal { body::<NewJoinToken>(), json::<JoinTokenDocument>(201) }
         /// Moves all groups off a node. The status is 409 if groups would lose replicas.
@@ -649,6 +669,10 @@ routes! {
         ArchiveNow: POST "/api/v1/archive/seal", AdminGlobal { json::<ArchiveRunDocument>(200) }
         /// Reads and verifies all archive files. This can take a long time.
         VerifyArchive: POST "/api/v1/archive/verify", AdminGlobal { json::<ArchiveCheckDocument>(200) }
+        /// Lists, restores or gives up the archive files of which the ring has no intact copy.
+        RepairArchive: POST "/api/v1/archive/repair", AdminGlobal {
+            body::<ArchiveRepair>(), json::<ArchiveRepairDocument>(200)
+        }
         /// Starts a backup of the whole ring. The status is 409 while this node is running another one.
         StartBackup: POST "/api/v1/backups", AdminGlobal { body::<NewBackup>(), json::<LatestBackup>(202) }
         /// Returns the progress of this node's latest backup.
@@ -662,7 +686,7 @@ routes! {
         Ready: GET "/health/ready", Public { json::<HealthDocument>(200), json::<HealthDocument>(503) }
         /// Like `/health/ready`, but fails from the start of the node until it is an up-to-date voter of all its groups.
         /// A rolling update that waits for this keeps every group's majority. A later outage of other nodes does not
-        /// affect it.
+        /// affect it. It also fails while the node repairs damage and another node is healthy.
         CaughtUp: GET "/health/caught-up", Public { json::<HealthDocument>(200), json::<HealthDocument>(503) }
         /// Returns the state of the node at the path that Plausible's clients check.
         PlausibleHealth: GET "/api/health", Public { json::<HealthDocument>(200) }

@@ -37,6 +37,9 @@ pub struct SiteDocument {
     pub keep_source: bool,
     /// Days for which individual events and visits are kept; 0 keeps them forever.
     pub archive_days: u32,
+    /// Whether `archive_days` spares the visits in reports, because it was set before feature level 7.
+    #[serde(default)]
+    pub keep_visits: bool,
     /// Whether parts of page URLs that look like secrets or email addresses are masked.
     #[serde(default)]
     pub mask_urls: bool,
@@ -156,6 +159,9 @@ pub struct SitePatch {
     /// and accept no more events. This cannot be undone.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub archive_days: Option<u32>,
+    /// `false` lets an `archive_days` from before feature level 7 delete old visits too. This cannot be undone.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keep_visits: Option<bool>,
     /// The IANA time zone in which days begin and end. If the site has events, they are reprocessed in the background,
     /// and the site keeps its old zone until that is complete.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -194,6 +200,26 @@ pub struct SitePatch {
     /// conversion off.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub currency: Option<String>,
+}
+
+/// A deleted site that can be restored.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct DeletedSiteDocument {
+    /// The id of the site.
+    pub id: TextId,
+    /// The domain that the site had.
+    pub domain: String,
+    /// When the site was deleted.
+    pub deleted: ApiTime,
+    /// When its data will be purged.
+    pub restorable_until: ApiTime,
+}
+
+/// The deleted sites that the caller may restore.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct DeletedSiteList {
+    /// Up to 1,000 sites, most recently deleted first.
+    pub sites: Vec<DeletedSiteDocument>,
 }
 
 /// A conversion goal.

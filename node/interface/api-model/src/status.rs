@@ -14,7 +14,7 @@ pub struct HealthDocument {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub ingest: Option<String>,
-    /// `live`, or the state of the node: `standby`, `replaying`, `catching_up`, `ready`, `draining` or `failed`.
+    /// `live`, or the state of the node: `standby`, `replaying`, `catching_up`, `repairing`, `ready`, `draining` or `failed`.
     pub status: String,
 }
 
@@ -39,6 +39,10 @@ pub struct StatusDocument {
     pub collecting: IngestProblemsDocument,
     /// The state of the archive.
     pub archive: ArchiveHealthDocument,
+    /// The newest backup that was verified, or null if the ring has recorded none.
+    #[serde(default)]
+    #[schema(required)]
+    pub last_backup: Option<LastBackupDocument>,
     /// Sites that are being backfilled after an upgrade.
     #[serde(default)]
     #[schema(required)]
@@ -53,6 +57,17 @@ pub struct StatusDocument {
     pub mirror: Option<MirrorDocument>,
     /// The node's replicas of partition groups.
     pub groups: Vec<LocalGroupDocument>,
+}
+
+/// A backup that was verified.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct LastBackupDocument {
+    /// The name of the backup.
+    pub name: String,
+    /// Its location.
+    pub to: String,
+    /// The time since it began.
+    pub age_seconds: u64,
 }
 
 /// The health of the ring.
@@ -144,6 +159,38 @@ pub enum HealthFindingDocument {
         /// The groups that are damaged on at least one of them.
         groups: Vec<u32>,
     },
+    /// The logs of some nodes have a damaged segment, which is purged once its entries are archived.
+    LogDamaged {
+        /// The ids of those nodes.
+        nodes: Vec<u64>,
+    },
+    /// Another node cannot connect to some nodes.
+    Unreachable {
+        /// The ids of those nodes.
+        nodes: Vec<u64>,
+    },
+    /// The replicas of some groups differ, and no version has a majority.
+    ReplicasDiffer {
+        /// The ids of those groups.
+        groups: Vec<u32>,
+    },
+    /// Some nodes cannot load or checkpoint sites, whose events wait in the log.
+    SitesFail {
+        /// The ids of those nodes.
+        nodes: Vec<u64>,
+        /// The highest number of such sites on one node.
+        sites: u64,
+    },
+    /// The time of some groups is more than 15 minutes ahead of this node's clock.
+    TimeAhead {
+        /// The ids of those groups.
+        groups: Vec<u32>,
+    },
+    /// Scheduled backups are overdue.
+    BackupLate {
+        /// The number of hours without a good backup.
+        hours: u64,
+    },
     /// Losing one zone would stop some groups. Only a ring with several zones reports this, and the condition is not
     /// affected.
     ZoneRisk {
@@ -179,6 +226,10 @@ pub struct NodeUsageDocument {
     pub id: u64,
     /// The id of the ring.
     pub cluster: String,
+    /// The commit from which the node's binary was built.
+    #[serde(default)]
+    #[schema(required)]
+    pub commit: String,
     /// The number of sites.
     pub sites: usize,
     /// The number of keys.

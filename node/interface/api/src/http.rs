@@ -26,6 +26,7 @@ mod query;
 mod quotas;
 mod rates;
 mod records;
+mod repair;
 mod reprocess;
 mod ring;
 mod routes;

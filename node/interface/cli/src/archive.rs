@@ -1,14 +1,17 @@
 //! `ringtail archive`: lists, verifies and writes archive objects.
 
 use clap::{Args, Subcommand};
-use ringtail_api_model::{ArchiveCheckDocument, ArchiveDocument, ArchiveRunDocument};
+use ringtail_api_model::{
+    ArchiveCheckDocument, ArchiveDocument, ArchiveRepair, ArchiveRepairDocument,
+    ArchiveRunDocument, LostFileOutcome,
+};
 use serde_json::json;
 
 use super::{
     client::Client,
     output::{Output, field_table, print_note},
 };
-use crate::exit::ExitError;
+use crate::exit::{ExitError, ExitKind};
 
 #[derive(Args)]
 pub struct ArchiveArguments {
@@ -26,6 +29,15 @@ enum Command {
     },
     /// Read all archive objects and report any that are damaged or missing.
     Verify,
+    /// List the objects of which the ring has no intact copy, and fetch them from backups or give them up.
+    Repair {
+        /// The location of the backups. The nodes use their own credentials.
+        #[arg(long, value_name = "URL")]
+        from: Option<String>,
+        /// Give up the objects that `--from`, or else the setting `backup_to`, does not supply. Their sites can no longer be reprocessed or erase people.
+        #[arg(long)]
+        accept_loss: bool,
+    },
     /// Archive all checkpointed events now, for the groups this node leads.
     Seal,
 }
@@ -38,6 +50,9 @@ pub(super) async fn run(
     match arguments.command {
         Command::Ls { paths } => list(client, output, paths).await,
         Command::Verify => verify(client, output).await,
+        Command::Repair { from, accept_loss } => {
+            repair(&ArchiveRepair { from, accept_loss }, client, output).await
+        }
         Command::Seal => {
             let round = client
                 .post_empty::<ArchiveRunDocument>("/api/v1/archive/seal")
@@ -85,6 +100,30 @@ async fn verify(client: &Client, output: Output) -> Result<(), ExitError> {
         failed => {
             let message = format!("{} objects failed verification", failed);
             Err(ExitError::failure(message))
+        }
+    }
+}
+
+async fn repair(request: &ArchiveRepair, client: &Client, output: Output) -> Result<(), ExitError> {
+    let repaired = client
+        .post::<ArchiveRepairDocument>("/api/v1/archive/repair", request)
+        .await?;
+    output.show(&repaired, |repaired| {
+        if repaired.files.is_empty() {
+            return "no object is known to be lost".to_owned();
+        }
+        field_table!(repaired.files; outcome, sites, object.rows, object.from, object.to, object.path)
+    })?;
+    let files = repaired.body.files.iter();
+    match files
+        .filter(|file| file.outcome == LostFileOutcome::Lost)
+        .count()
+    {
+        0 => Ok(()),
+        lost => {
+            let message =
+                format!("{lost} objects are still lost; use `--from URL` or `--accept-loss`");
+            Err(ExitError::new(ExitKind::AtRisk, message))
         }
     }
 }

@@ -73,6 +73,7 @@ pub(super) struct FailedRequest {
 }
 
 /// An HTTP client for one server.
+#[derive(Clone)]
 pub(super) struct Client {
     http: reqwest::Client,
     base: String,
@@ -112,6 +113,18 @@ impl Client {
         }
         let http = http.build().map_err(ExitError::failure)?;
         Ok(Self { http, base, token })
+    }
+
+    /// Returns a client with the same key for another node of the ring.
+    pub(super) fn at(&self, address: &str) -> Self {
+        Self {
+            base: address.to_owned(),
+            ..self.clone()
+        }
+    }
+
+    pub(super) fn address(&self) -> &str {
+        &self.base
     }
 
     /// Fetches a JSON document.

@@ -11,18 +11,19 @@ use super::{
         commands::{self as analyses, AnalysisArguments},
         funnel,
     },
-    archive, audit, backup,
+    archive, audit, authority, backup,
     client::{Client, LocalNode, server_address},
     dashboard, erase, event, export, forecast, goal, import, key, member,
     output::Output,
-    query, quota, rates, record, reprocess, ring, site, source, status, subscribe, token, user,
+    probe, query, quota, rates, record, reprocess, ring, site, source, status, subscribe, token,
+    user, verify,
 };
 use crate::exit::ExitError;
 
 /// A command that talks to a server.
 #[derive(Subcommand)]
 pub enum ClientCommand {
-    /// Add, list, show, configure, rename, pause and delete sites.
+    /// Add, list, show, configure, rename, pause, delete and restore sites.
     Site(RemoteArguments<site::SiteArguments>),
     /// Add, list and remove goals.
     Goal(RemoteArguments<goal::GoalArguments>),
@@ -71,6 +72,12 @@ pub enum ClientCommand {
     Event(RemoteArguments<event::EventArguments>),
     /// Show the health of the ring and the state of one node.
     Status(RemoteArguments<status::StatusArguments>),
+    /// Check the files of all nodes and compare the replicas.
+    Verify(RemoteArguments<verify::VerifyArguments>),
+    /// Send a test load while you inject faults, and check that no event is lost or doubled.
+    Probe(RemoteArguments<probe::ProbeArguments>),
+    /// Rotate the ring's certificate authority.
+    Authority(RemoteArguments<authority::AuthorityArguments>),
     /// Create join tokens for new nodes.
     Token(RemoteArguments<token::TokenArguments>),
     /// Move leaders and replicas away from a node, so that it can be stopped.
@@ -83,7 +90,7 @@ pub enum ClientCommand {
     Rebalance(RemoteArguments<ring::RebalanceArguments>),
     /// Set the maximum number of replicas per group.
     Replicas(RemoteArguments<ring::ReplicasArguments>),
-    /// List, verify and write archive objects.
+    /// List, verify, repair and write archive objects.
     Archive(RemoteArguments<archive::ArchiveArguments>),
     /// Back up the running ring; list, verify and delete backups.
     Backup(RemoteArguments<backup::BackupArguments>),
@@ -180,6 +187,9 @@ impl ClientCommand {
             Self::Forecast(command) => command.run(local, forecast::run),
             Self::Event(command) => command.run(local, event::run),
             Self::Status(command) => command.run(local, status::run),
+            Self::Verify(command) => command.run(local, verify::run),
+            Self::Probe(command) => command.run(local, probe::run),
+            Self::Authority(command) => command.run(local, authority::run),
             Self::Token(command) => command.run(local, token::run),
             Self::Drain(command) => command.run(local, ring::drain),
             Self::Activate(command) => command.run(local, ring::activate),

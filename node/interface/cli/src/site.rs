@@ -1,7 +1,9 @@
 //! `ringtail site …`
 
 use clap::{Args, Subcommand};
-use ringtail_api_model::{NewSite, SiteDocument, SiteList, SitePatch};
+use ringtail_api_model::{
+    DeletedSiteDocument, DeletedSiteList, NewSite, SiteDocument, SiteList, SitePatch,
+};
 
 use super::{
     client::{Client, encoded},
@@ -10,6 +12,8 @@ use super::{
     site_settings::{SiteSettings, render_site},
 };
 use crate::exit::{ExitError, ExitKind};
+
+const DELETED_SITES: &str = "/api/v1/deleted-sites";
 
 #[derive(Args)]
 pub struct SiteArguments {
@@ -53,6 +57,24 @@ enum Command {
         /// Return without waiting until the data is purged from the disks.
         #[arg(long)]
         detach: bool,
+        /// Keep the data for seven days, in which the site can be restored. This needs no confirmation.
+        #[arg(long, conflicts_with = "detach")]
+        restorable: bool,
+    },
+    /// List the deleted sites that can be restored.
+    Deleted,
+    /// Restore a deleted site.
+    Restore {
+        /// The id from `ringtail site deleted`, or the domain for its most recently deleted site.
+        site: String,
+    },
+    /// Purge the data of a deleted site now. This cannot be undone.
+    Purge {
+        /// The id from `ringtail site deleted`.
+        id: u64,
+        /// Confirm the purge.
+        #[arg(long, required = true)]
+        yes: bool,
     },
     /// Pause or resume counting a site's events.
     Pause {
@@ -147,8 +169,26 @@ pub(super) async fn run(
                 .await?;
             output.show(&site, |site| format!("{domain} is now {}", site.domain))
         }
+        Command::Delete {
+            site,
+            restorable: true,
+            ..
+        } => delete_restorably(&site.into_domain(), client, output).await,
+        Command::Deleted => {
+            let sites = client.get::<DeletedSiteList>(DELETED_SITES).await?;
+            output.show(
+                &sites,
+                |list| field_table!(list.sites; domain, id, deleted, restorable_until),
+            )
+        }
+        Command::Restore { site } => restore(&site, client, output).await,
+        Command::Purge { id, .. } => {
+            let started = client.delete(&format!("{DELETED_SITES}/{id}")).await?;
+            erase::follow(started, false, client, output).await
+        }
         Command::Delete { yes: false, .. } => {
-            let message = "deleting a site cannot be undone; pass `--yes` to confirm";
+            let message =
+                "deleting a site cannot be undone; pass `--yes` to confirm, or `--restorable`";
             Err(ExitError::new(ExitKind::Usage, message))
         }
         Command::Delete { site, detach, .. } => {
@@ -202,6 +242,44 @@ pub(super) async fn run(
             output.show(&site, |body| render_site(&body.domain, &site.json))
         }
     }
+}
+
+async fn delete_restorably(domain: &str, client: &Client, output: Output) -> Result<(), ExitError> {
+    let path = format!("{}/delete-restorably", path_of(domain));
+    let deleted = client.post_empty::<DeletedSiteDocument>(&path).await?;
+    output.show(&deleted, |site| {
+        format!(
+            "deleted {}; it can be restored until {}",
+            site.domain, site.restorable_until
+        )
+    })
+}
+
+async fn restore(site: &str, client: &Client, output: Output) -> Result<(), ExitError> {
+    let id = match site.parse::<u64>() {
+        Ok(id) => id,
+        Err(_) => {
+            let deleted = client
+                .get::<DeletedSiteList>(DELETED_SITES)
+                .await?
+                .body
+                .sites;
+            let found = deleted
+                .iter()
+                .find(|deleted| deleted.domain.eq_ignore_ascii_case(site));
+            let unknown = || {
+                ExitError::new(
+                    ExitKind::Rejected,
+                    format!("there is no deleted site {site:?}"),
+                )
+            };
+            found.ok_or_else(unknown)?.id.0
+        }
+    };
+    let restored = client
+        .post_empty::<SiteDocument>(&format!("{DELETED_SITES}/{id}/restore"))
+        .await?;
+    output.show(&restored, |site| format!("restored {}", site.domain))
 }
 
 fn path_of(domain: &str) -> String {

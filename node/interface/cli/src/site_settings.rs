@@ -44,6 +44,9 @@ pub(super) struct SiteSettings {
     /// totals and accept no more events. This cannot be undone.
     #[arg(long, value_name = "N")]
     archive_days: Option<u32>,
+    /// `false` lets an `--archive-days` from before feature level 7 delete old visits too. This cannot be undone.
+    #[arg(long, value_name = "true|false")]
+    keep_visits: Option<bool>,
     /// Mask the parts of page URLs that look like secrets or email addresses.
     #[arg(long, value_name = "true|false")]
     mask_urls: Option<bool>,
@@ -103,6 +106,7 @@ impl From<SiteSettings> for SitePatch {
             obey_do_not_track: flags.obey_do_not_track,
             keep_source: flags.keep_source,
             archive_days: flags.archive_days,
+            keep_visits: flags.keep_visits,
             mask_urls: flags.mask_urls,
             excluded_paths: flags.excluded_paths.map(|names| names.0),
             ignored_referrers: flags.ignored_referrers.map(|names| names.0),
@@ -164,6 +168,7 @@ mod tests {
             "obey_do_not_track": false,
             "keep_source": true,
             "archive_days": 400,
+            "keep_visits": false,
             "mask_urls": false,
             "excluded_paths": ["/admin/**"],
             "ignored_referrers": ["bank.example"],

@@ -3,8 +3,8 @@
 use clap::Args;
 use ringtail_api_model::{
     ArchiveHealthDocument, BackfillsDocument, HealthSummaryDocument, IngestProblemsDocument,
-    LocalGroupDocument, MirrorDocument, MoveTargetDocument, RebalanceDocument, RingDocument,
-    RingGroupDocument, SiteBackfillDocument, StatusDocument,
+    LastBackupDocument, LocalGroupDocument, MirrorDocument, MoveTargetDocument, RebalanceDocument,
+    RingDocument, RingGroupDocument, SiteBackfillDocument, StatusDocument,
 };
 
 use super::{
@@ -46,9 +46,11 @@ fn render(reply: &Reply<StatusDocument>, ring: &RingDocument) -> String {
         ignored_fields(&status.collecting),
         drops_not_stored(status.collecting.drops_not_kept, "this node started"),
         archive(&status.archive),
+        last_backup(status.last_backup.as_ref()),
         backfills(&status.renewals),
         field_table!(status.lists; list, published, package, version),
         nodes(ring),
+        commits(ring),
         groups(ring),
         local_groups(status),
         mirror(status.mirror.as_ref()),
@@ -119,6 +121,35 @@ fn archive(archive: &ArchiveHealthDocument) -> String {
         cells!["failure", archive.failure],
     ];
     table(&["archive", ""], &rows)
+}
+
+fn last_backup(backup: Option<&LastBackupDocument>) -> String {
+    let Some(LastBackupDocument {
+        name,
+        to,
+        age_seconds,
+    }) = backup
+    else {
+        return "last backup: none\n".to_owned();
+    };
+    let (hours, minutes) = (age_seconds / 3_600, age_seconds / 60 % 60);
+    format!("last backup: {hours} h {minutes} min old, {name} at {to}\n")
+}
+
+/// Renders the commit of each node, or an empty string if all that respond run the same.
+fn commits(ring: &RingDocument) -> String {
+    let nodes: Vec<_> = ring.nodes.iter().filter(|node| node.heard).collect();
+    if nodes
+        .iter()
+        .zip(nodes.iter().skip(1))
+        .all(|(one, other)| one.commit == other.commit)
+    {
+        return String::new();
+    }
+    table(
+        &["node", "commit"],
+        &rows(&nodes, |node| cells![node.id, node.commit]),
+    )
 }
 
 fn local_groups(status: &StatusDocument) -> String {

@@ -95,6 +95,13 @@ impl SiteMachineState for StateWithoutDedup {
         self.state.view()
     }
 
+    fn boxed_clone(&self) -> Box<dyn SiteMachineState> {
+        Box::new(Self {
+            state: self.state.boxed_clone(),
+            started: self.started,
+        })
+    }
+
     fn state_hash(&self, rows: &dyn RowReader) -> Result<[u8; 32], SiteMachineError> {
         self.state.state_hash(&IdHidingReader(rows))
     }

@@ -112,6 +112,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "Unix time at which the last backup that this node coordinated finished.",
     ),
     (
+        "ringtail_backup_last_good_unix_seconds",
+        "Unix time at which the ring's last verified backup began, or 0 if there is none.",
+    ),
+    (
         "ringtail_backup_uploaded_bytes_total",
         "Bytes uploaded for backups.",
     ),
@@ -153,7 +157,7 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_checkpoint_scrub_finished_unix_seconds",
-        "The time at which the background check of the store and the archive last finished.",
+        "The time at which the background check of files and replicas last finished.",
     ),
     (
         "ringtail_checkpoint_site_failures_total",
@@ -418,6 +422,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     (
         "ringtail_replicate_placement_unsettled",
         "Groups that are moving to other nodes; reported by the metadata leader.",
+    ),
+    (
+        "ringtail_replicate_replicas_healthy",
+        "1 if the log, store and archive of this node are complete and its peers can connect to it, otherwise 0.",
     ),
     (
         "ringtail_replicate_ring_condition",

@@ -3,7 +3,7 @@
 use futures::{StreamExt as _, stream};
 use ringtail_runtime::boxed;
 
-use super::{BackupPart, BackupStore};
+use super::{BackupPart, BackupStore, GroupBackup};
 use crate::error::ArchiveError;
 
 /// The number of parts that are read concurrently. Each is held in memory.
@@ -25,9 +25,21 @@ impl BackupStore {
     /// Fails if the manifest cannot be read or the store stays unavailable.
     #[boxed]
     pub async fn verify(&self, name: &str) -> Result<VerifiedBackup, ArchiveError> {
+        self.verify_groups(&self.manifest(name).await?.groups).await
+    }
+
+    /// Reads and verifies every part of these groups, which need not be in a finished backup.
+    ///
+    /// # Errors
+    /// Fails if the store stays unavailable.
+    #[boxed]
+    pub async fn verify_groups(
+        &self,
+        groups: &[GroupBackup],
+    ) -> Result<VerifiedBackup, ArchiveError> {
         let mut verified = VerifiedBackup::default();
-        for group in self.manifest(name).await?.groups {
-            let listing = match self.listing(&group).await {
+        for group in groups {
+            let listing = match self.listing(group).await {
                 Ok(listing) => listing,
                 Err(error) => {
                     verified.record(group.listing, Err(error))?;

@@ -8,4 +8,5 @@ mod durability;
 mod golden;
 mod lost_end;
 mod retention;
+mod scrub;
 mod support;

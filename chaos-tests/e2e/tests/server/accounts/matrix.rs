@@ -219,7 +219,8 @@ async fn every_route_admits_exactly_the_roles_of_its_policy() {
                 !is_hidden || reply.status == 404,
                 "{route:?} reveals itself to {name}: {reply:?}"
             );
-            if route.method() == "DELETE" && reply.status < 300 {
+            let deletes = route.method() == "DELETE" || route == ApiRoute::DeleteSiteRestorably;
+            if deletes && reply.status < 300 {
                 key = restore(&node, &team, &members).await;
             }
             checked += 1;

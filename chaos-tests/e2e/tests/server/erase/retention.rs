@@ -26,7 +26,7 @@ use crate::support::{
 };
 
 /// Imports one visit to `/order/AGE` for each age in days.
-pub(super) fn import(node: &TestNode, ages: &[i64]) {
+pub(crate) fn import(node: &TestNode, ages: &[i64]) {
     let lines = ages.iter().map(|age| {
         let time = Timestamp::now() - SignedDuration::from_hours(24 * age);
         let day = time.strftime("%d/%b/%Y");
@@ -45,7 +45,7 @@ pub(super) fn import(node: &TestNode, ages: &[i64]) {
     assert!(output.status.success(), "{output:?}");
 }
 
-async fn connect(node: &TestNode, token: &str) -> Client {
+pub(crate) async fn connect(node: &TestNode, token: &str) -> Client {
     let address = format!(
         "postgresql://any:{}@{}/ringtail",
         token.trim(),
@@ -148,6 +148,11 @@ async fn archive_truncated_below_level_7_is_rebuilt_only_once_the_missing_days_h
     cli(&node, &["site", "set", SITE, "--archive-days", "400"]);
 
     let node = TestNode::start_with(node.terminate().await, &[], LOCAL_ARCHIVE);
+    wait_for_latest_features(&node).await;
+    let path = format!("/api/v1/sites/{SITE}");
+    let site = node.admin(Method::GET, &path, Value::Null).await;
+    assert_eq!(site["keep_visits"], true);
+    cli(&node, &["site", "set", SITE, "--keep-visits", "false"]);
     wait_long_for(async || {
         let body = query(SITE, None).to_string();
         let (_, report) = node

@@ -166,7 +166,10 @@ impl Replica {
             view.replicas_max(),
             view.feature_gate(),
             view.feature_level(),
-            view.retentions(),
+            view.sites_with_retention()
+                .into_iter()
+                .map(|site| (site, view.archive_days(site), view.keeps_visits(site)))
+                .collect::<Vec<_>>(),
         )
     }
 }

@@ -6,7 +6,7 @@ use actix::Message;
 use ringtail_checkpoint::SiteReader;
 use ringtail_proto::{LogIndex, RowWrite, UnixMillis};
 
-use crate::{error::SiteError, site::entry::Slice};
+use crate::{error::SiteError, scrub::SiteCopy, site::entry::Slice};
 
 /// Applies slices in order and returns one verdict code for each event.
 #[derive(Clone)]
@@ -122,4 +122,11 @@ impl Message for Hash {
 pub(crate) struct HashAt {
     pub(crate) hash: [u8; 32],
     pub(crate) index: LogIndex,
+}
+
+/// Requests a copy of the state together with the rows of the same moment.
+pub(crate) struct CloneState;
+
+impl Message for CloneState {
+    type Result = Result<SiteCopy, SiteError>;
 }

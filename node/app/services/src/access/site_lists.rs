@@ -12,16 +12,18 @@ use crate::{error::ApiError, paging::PageRequest};
 impl AccessControl {
     /// Returns all sites that the caller can reach, ordered by id.
     pub fn sites(&self, caller: &ApiCaller) -> Vec<Arc<Site>> {
-        match self.site_ids(caller) {
+        let mut sites = match self.site_ids(caller) {
             Some(ids) => ids
                 .into_iter()
                 .filter_map(|id| self.metadata_view.site(id))
                 .collect(),
             None => self.metadata_view.sites(),
-        }
+        };
+        sites.retain(|site| !self.metadata_view.is_deleted(site.id));
+        sites
     }
 
-    /// Returns the ids of the caller's sites, or `None` if it can reach all sites.
+    /// Returns the ids of the caller's sites, including deleted ones, or `None` if it can reach all sites.
     pub(crate) fn site_ids(&self, caller: &ApiCaller) -> Option<Vec<SiteId>> {
         match caller.sites() {
             CallerSites::All => None,
@@ -51,6 +53,7 @@ impl AccessControl {
                 if *site.domain > *request.after
                     && !is_too_late
                     && site.domains().any(|name| name.contains(&*search))
+                    && !view.is_deleted(site.id)
                 {
                     first.insert(site.domain.clone(), Arc::clone(site));
                     if first.len() > request.count + 1 {

@@ -231,7 +231,9 @@ impl AccountService {
         } else {
             Err(conflict(
                 ErrorCode::LimitReached,
-                format!("a team can have at most {max} sites"),
+                format!(
+                    "a team can have at most {max} sites, including deleted ones that can be restored"
+                ),
             ))
         }
     }

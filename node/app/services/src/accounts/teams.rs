@@ -117,7 +117,7 @@ impl AccountService {
     pub async fn remove_team(&self, caller: &ApiCaller, id: u64) -> Result<(), ApiError> {
         let (_turn, actor) = (self.begin_change().await?, caller.actor());
         self.admin.access.team(caller, MemberRole::Owner, id)?;
-        if !self.directory().sites_of_team(id).is_empty() {
+        if self.has_sites(id) {
             return Err(conflict(
                 ErrorCode::TeamHasSites,
                 "the team still owns sites; transfer or delete them first",
@@ -128,6 +128,12 @@ impl AccountService {
             self.remove::<Membership>(membership.id, &actor).await?;
         }
         Ok(())
+    }
+
+    /// Returns true if a team owns a site that is not deleted. Its deleted sites are purged when the team is removed.
+    pub(super) fn has_sites(&self, team: u64) -> bool {
+        let mut sites = self.directory().sites_of_team(team).into_iter();
+        sites.any(|site| self.admin.access.site_exists(site))
     }
 
     /// Returns the first team that a user owns, or a new one that is named after the user.

@@ -187,8 +187,7 @@ impl AccountService {
         for membership in directory.of_user::<Membership>(user) {
             match membership.record.target {
                 target @ MemberTarget::Team(team)
-                    if directory.members(target).len() == 1
-                        && directory.sites_of_team(team).is_empty() =>
+                    if directory.members(target).len() == 1 && !self.has_sites(team) =>
                 {
                     teams.push(team)
                 }

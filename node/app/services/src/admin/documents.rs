@@ -32,6 +32,7 @@ pub(super) fn describe_site(view: &MetadataView, caller: &ApiCaller, site: &Site
         obey_do_not_track: settings.obey_do_not_track,
         keep_source: site.keeps_source,
         archive_days: view.archive_days(site.id).unwrap_or_default(),
+        keep_visits: view.keeps_visits(site.id),
         mask_urls: site.config.mask_urls,
         excluded_paths: site.config.excluded_paths.clone(),
         ignored_referrers: site.config.ignored_referrers.clone(),

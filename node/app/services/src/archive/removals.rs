@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use ringtail_history::{Removal, RemovalSource, RemovedRows};
 use ringtail_metadata::{Erasure, MetadataView};
-use ringtail_proto::{Feature, SiteId, UnixMillis};
+use ringtail_proto::{SiteId, UnixMillis};
 
 use super::erased_rows::removal;
 use crate::retention::ExpiredSites;
@@ -18,9 +18,9 @@ pub(super) struct MetadataRemovals {
 impl RemovalSource for MetadataRemovals {
     fn for_group(&self, is_in_group: &dyn Fn(SiteId) -> bool, now: UnixMillis) -> Vec<Removal> {
         let mut sites: BTreeMap<SiteId, Vec<Arc<Erasure>>> = BTreeMap::new();
-        let retentions = self.metadata_view.retentions().into_iter();
-        for retention in retentions.filter(|retention| is_in_group(retention.site)) {
-            sites.entry(retention.site).or_default();
+        let limited = self.metadata_view.sites_with_retention().into_iter();
+        for site in limited.filter(|site| is_in_group(*site)) {
+            sites.entry(site).or_default();
         }
         for erasure in self.metadata_view.erasures() {
             if erasure.is_open() && is_in_group(erasure.site) {
@@ -36,27 +36,26 @@ impl RemovalSource for MetadataRemovals {
 
 impl MetadataRemovals {
     fn site_removals(&self, site: SiteId, open: &[Arc<Erasure>], now: UnixMillis) -> Vec<Removal> {
-        let cutoff = self.metadata_view.archive_days(site);
-        let cutoff = cutoff.map(|days| retention_cutoff(now, days));
-        let retention = if self.metadata_view.has_feature(Feature::VisitRetention) {
-            let deleted_before = self.expired_sites.deleted_before(site, &self.metadata_view);
-            let before = cutoff
-                .zip(deleted_before)
-                .map(|(one, other)| one.min(other));
-            before.map(|before| (Removal::EXPIRY, before))
-        } else {
-            let before = cutoff.filter(|_| !self.is_history_needed(site, open));
-            before.map(|before| (Removal::RETENTION, before))
-        };
-        let retention = retention.map(|(name, before)| Removal {
-            site,
-            name,
-            before,
-            rows: RemovedRows::EventsAndVisits,
-            is_urgent: false,
-        });
+        let (view, cutoff) = (&self.metadata_view, |days| retention_cutoff(now, days));
+        let deleted_before = self.expired_sites.deleted_before(site, view);
+        let expiry = view.expiry_days(site).map(cutoff).zip(deleted_before);
+        let expiry = expiry.map(|(one, other)| (Removal::EXPIRY, one.min(other)));
+        let truncation = view
+            .truncation_days(site)
+            .filter(|_| !self.is_history_needed(site, open));
+        let truncation = truncation.map(|days| (Removal::RETENTION, cutoff(days)));
+        let retention = expiry
+            .into_iter()
+            .chain(truncation)
+            .map(|(name, before)| Removal {
+                site,
+                name,
+                before,
+                rows: RemovedRows::EventsAndVisits,
+                is_urgent: false,
+            });
         let erased = open.iter().filter_map(|erasure| removal(erasure));
-        retention.into_iter().chain(erased).collect()
+        retention.chain(erased).collect()
     }
 
     /// Returns true if a generation is or will be built from the site's events.

@@ -20,7 +20,7 @@ use ringtail_membership::{
 use ringtail_metadata::Metadata;
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
-use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteGeneration};
+use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteGeneration, stored::ArchiveObject};
 use ringtail_runtime::JobRunner;
 use tokio::sync::watch;
 
@@ -124,13 +124,22 @@ impl ArchiveService {
     }
 
     /// Returns the numbers of files that all replicas of this node lack.
-    pub(crate) fn missing_files(&self) -> MissingArchiveFiles {
+    pub fn missing_files(&self) -> MissingArchiveFiles {
         let mut missing = MissingArchiveFiles::default();
         for backlog in self.archiver.get().into_iter().flat_map(|it| it.backlogs()) {
             missing.waiting += backlog.waiting as u64;
             missing.lost += backlog.lost as u64;
         }
         missing
+    }
+
+    /// Returns the objects of a group of which the ring has no intact copy.
+    pub(crate) fn lost_objects(&self, group: GroupId) -> Vec<ArchiveObject> {
+        let lost = self
+            .archiver
+            .get()
+            .and_then(|it| it.lost_objects(group).ok());
+        lost.unwrap_or_default()
     }
 
     /// Returns the progress of a generation that this node is building.

@@ -3,11 +3,15 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use ringtail_archive::{BackupLease, BackupManifest, BackupStore, GroupBackup, StoreLocation};
+use ringtail_archive::{
+    ArchiveError, BackupLease, BackupManifest, BackupPart, BackupStore, GroupBackup, StoreLocation,
+};
 use ringtail_backup::{UploadProgress, UploadTotals, Uploader};
-use ringtail_metadata::{Actor, METADATA_GROUP, MetadataCommand, MetadataError, SiteGenerationSet};
+use ringtail_metadata::{
+    Actor, LastBackup, METADATA_GROUP, MetadataCommand, MetadataError, SiteGenerationSet,
+};
 use ringtail_proto::{
-    ErrorKind, GroupId, NodeId,
+    ErrorKind, Feature, GroupId, NodeId,
     wire::peer::{UploadReply, UploadRequest, backups_client::BackupsClient},
 };
 use ringtail_runtime::Backoff;
@@ -34,6 +38,9 @@ const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_s
 /// The generation sets of a group's sites.
 type GenerationSets = Vec<Arc<SiteGenerationSet>>;
 
+/// The manifest of a complete backup, or the parts that failed its verification.
+type Attempt = Result<BackupManifest, Vec<(BackupPart, ArchiveError)>>;
+
 /// The job that coordinates one backup.
 pub(super) struct BackupJob {
     pub(super) backups: BackupService,
@@ -47,7 +54,8 @@ pub(super) struct BackupJob {
 }
 
 impl BackupJob {
-    pub(super) async fn run(self) {
+    /// Makes the backup. Returns true if it exists afterwards; the tracker has the details.
+    pub(super) async fn run(&self) -> bool {
         let name = &self.tracker.name;
         match self.create().await {
             Ok(manifest) => {
@@ -56,13 +64,16 @@ impl BackupJob {
                 if self.lost_majority.is_none() {
                     metrics::gauge!("ringtail_backup_finished_unix_seconds")
                         .set(manifest.finished_ms as f64 / 1_000.0);
+                    self.record_as_last().await;
                 }
                 self.tracker.finish(Ok(&manifest));
+                true
             }
             Err(error) => {
                 tracing::error!(name, %error, "backup: failed; no backup with this name exists");
                 metrics::counter!("ringtail_backup_failures_total").increment(1);
                 self.tracker.finish(Err(error));
+                false
             }
         }
     }
@@ -70,10 +81,61 @@ impl BackupJob {
     async fn create(&self) -> Result<BackupManifest, ApiError> {
         let cluster = &self.backups.uploads.cluster;
         let store = BackupStore::open_for(self.location.clone(), cluster).await?;
+        if self.lost_majority.is_none() {
+            self.record_in_audit_log().await;
+        }
+        // A damaged listing hides the state of the parts that it lists, so a second repair may be needed.
+        for _ in 0..2 {
+            let faults = match self.attempt(&store).await? {
+                Ok(manifest) => return Ok(manifest),
+                Err(faults) => faults,
+            };
+            // The parts were reused from earlier backups, which writing them again repairs too.
+            let parts: Vec<BackupPart> = faults.iter().map(|(part, _)| *part).collect();
+            let warning = format!(
+                "{} damaged or missing parts were written again",
+                parts.len()
+            );
+            self.tracker.warn(warning);
+            store.remove_damaged(&parts).await?;
+        }
+        self.attempt(&store).await?.map_err(|faults| {
+            let errors: Vec<String> = faults
+                .iter()
+                .take(3)
+                .map(|(_, error)| error.to_string())
+                .collect();
+            let message = format!(
+                "the backup cannot be read back, and a directory must be shared by all nodes: {}",
+                errors.join("; ")
+            );
+            ApiError::new(ErrorKind::Unavailable, message)
+        })
+    }
+
+    async fn attempt(&self, store: &BackupStore) -> Result<Attempt, ApiError> {
         let lease = store.begin_writing(&self.tracker.name).await?;
-        let result = self.write(&store, &lease).await;
+        let result = self.write(store, &lease).await;
         lease.release().await;
         result
+    }
+
+    /// Records the backup for the status. Failure is not fatal, because the backup exists anyway.
+    async fn record_as_last(&self) {
+        let metadata = &self.backups.metadata;
+        if !metadata.view().has_feature(Feature::LastBackup) {
+            return;
+        }
+        let change = |last: &mut LastBackup| {
+            *last = LastBackup {
+                name: self.tracker.name.clone(),
+                to: self.location.to_string(),
+                began: self.tracker.began,
+            };
+        };
+        if let Err(error) = metadata.change_single_record(change, &self.actor, "").await {
+            tracing::warn!(%error, "backup: cannot record the backup for the status");
+        }
     }
 
     /// Records the backup in the audit log. Failure is not fatal, because a ring that is being upgraded may not support
@@ -90,18 +152,15 @@ impl BackupJob {
         }
     }
 
-    async fn write(
-        &self,
-        store: &BackupStore,
-        lease: &BackupLease,
-    ) -> Result<BackupManifest, ApiError> {
+    async fn write(&self, store: &BackupStore, lease: &BackupLease) -> Result<Attempt, ApiError> {
         let groups = match &self.lost_majority {
             Some(lost) => self.upload_local_replicas(store, lost).await?,
-            None => {
-                self.record_in_audit_log().await;
-                self.upload_from_leaders(store).await?
-            }
+            None => self.upload_from_leaders(store).await?,
         };
+        let verified = store.verify_groups(&groups).await?;
+        if !verified.errors.is_empty() {
+            return Ok(Err(verified.errors));
+        }
         let manifest = BackupManifest {
             name: self.tracker.name.clone(),
             cluster: self.backups.uploads.cluster.to_string(),
@@ -110,7 +169,7 @@ impl BackupJob {
             groups,
         };
         store.finish(&manifest, lease).await?;
-        Ok(manifest)
+        Ok(Ok(manifest))
     }
 
     async fn upload_from_leaders(&self, store: &BackupStore) -> Result<Vec<GroupBackup>, ApiError> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 use ringtail_api_model::{BackupDocument, BackupPhase, GroupBackupDocument};
 use ringtail_archive::{BackupManifest, GroupBackup};
-use ringtail_backup::{SURVIVOR_SUFFIX, UploadTotals};
+use ringtail_backup::UploadTotals;
 use ringtail_proto::{GroupId, UnixMillis};
 
 use crate::{error::ApiError, wire::api_time};
@@ -53,9 +53,8 @@ impl BackupTracker {
         }
     }
 
-    /// Marks the name as that of a backup of one node's replicas, so that listings and restores show this.
-    pub(super) fn with_survivor_suffix(self) -> Self {
-        let name = format!("{}{SURVIVOR_SUFFIX}", self.name);
+    pub(super) fn with_suffix(self, suffix: &str) -> Self {
+        let name = format!("{}{suffix}", self.name);
         Self { name, ..self }
     }
 

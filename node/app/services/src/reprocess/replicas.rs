@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ringtail_api_model::{BuildDocument, ReplicaBuildDocument, TextId};
 use ringtail_metadata::{MetadataView, Site};
 use ringtail_proto::{
-    ErrorKind, Feature, GroupId, NodeId, SiteId, UnixMillis,
+    ErrorKind, GroupId, NodeId, SiteId, UnixMillis,
     wire::peer::{GenerationLook, GroupLook},
 };
 
@@ -18,8 +18,8 @@ pub(super) struct SiteReplicas {
     group: GroupId,
     /// Each node's status, or the reason why it is unavailable.
     statuses: BTreeMap<NodeId, Result<GroupLook, String>>,
-    /// True if a replica that is down might not be able to build a generation later. Below level 7, a retention removes
-    /// events without waiting for it.
+    /// True if a replica that is down might not be able to build a generation later. A retention that keeps visits
+    /// removes events without waiting for it.
     needs_all: bool,
 }
 
@@ -43,8 +43,7 @@ impl SiteReplicas {
         Self {
             site,
             group,
-            needs_all: metadata_view.archive_days(site).is_some()
-                && !metadata_view.has_feature(Feature::VisitRetention),
+            needs_all: metadata_view.truncation_days(site).is_some(),
             statuses: hosts
                 .into_iter()
                 .flatten()
@@ -65,9 +64,9 @@ impl SiteReplicas {
             };
             if status.shortened.contains(&self.site.0) {
                 return Err(conflict(format!(
-                    "the archive lacks the oldest events of site {}, because the ring was restored from a mirror, or \
-                     `archive_days` removed them below feature level 7 and their totals are not saved yet; a \
-                     rebuild would lose the reports for that period",
+                    "the archive lacks the oldest events of site {} or those of a lost file, so a rebuild would lose \
+                     reports; this follows a restore from a mirror, an accepted loss, or an `archive_days` from \
+                     before feature level 7, which `keep_visits = false` ends",
                     self.site
                 )));
             }

@@ -1,4 +1,4 @@
-//! Sites whose archive was truncated by a retention below feature level 7, which saved no totals.
+//! Sites whose archive was truncated by a retention that kept their visits, and therefore saved no totals.
 //!
 //! Such a site cannot be rebuilt until the days that the archive lacks have expired. The manifest does not reliably
 //! record which days those are, so they are found by comparing the archive with the store.
@@ -27,6 +27,10 @@ impl RetentionJob {
     pub(super) async fn end_truncation(&self, site: &Site) -> Result<(), ApiError> {
         let group = self.partitions.slots().group_of(site.id);
         let progress = self.partitions.archive_manifest(group)?.removal_progress;
+        // A lost file usually holds a part of a day, which the comparison below would not notice.
+        if progress.contains_key(&(site.id, Removal::ACCEPTED_LOSS)) {
+            return Ok(());
+        }
         let state = self.partitions.archive_state(group)?;
         let truncation = progress.get(&(site.id, Removal::RETENTION));
         // After a restore from the mirror, the archive also lacks the site's settings and earlier totals.

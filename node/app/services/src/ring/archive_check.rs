@@ -63,6 +63,10 @@ impl RecentStatuses {
 #[async_trait]
 impl ReplicaArchives for ArchivePoller {
     async fn is_complete(&self, node: NodeId, group: GroupId, index: LogIndex) -> bool {
+        let faults = self.poller.own.node_health.replica_faults(node);
+        if faults.is_some_and(|faults| !faults.is_intact(group)) {
+            return false;
+        }
         let poll = self.poller.poll_node(node);
         let Some(status) = self.recent.get(node, STATUS_AGE_MAX, poll).await else {
             return false;

@@ -92,6 +92,9 @@ impl RingSnapshot<'_> {
             answered: self.node_health.last_response_time(node.id).map(api_time),
             health: reply.map(|reply| &reply.state).cloned(),
             version: reply.map(|reply| &reply.version).cloned(),
+            commit: reply
+                .map(|reply| reply.commit.clone())
+                .filter(|it| !it.is_empty()),
             clock_offset_ms: self.node_health.offset_ms(node.id),
             disk_free_bytes: self.node_health.disk_free_bytes(node.id),
             disk_full: self.node_health.is_full(node.id),

@@ -10,7 +10,7 @@ use super::overview::ClusterOverview;
 
 const INTERVAL: Duration = Duration::from_secs(5);
 
-/// Starts the job that updates the gauges.
+/// Starts the job that updates the gauges, and the number of failing sites that this node reports.
 pub(crate) fn export_ring_metrics(jobs: &mut JobRunner, ring: ClusterOverview) {
     jobs.call_every("ring gauges", INTERVAL, move || {
         let groups = ring.raft.groups();
@@ -20,6 +20,22 @@ pub(crate) fn export_ring_metrics(jobs: &mut JobRunner, ring: ClusterOverview) {
         metrics::gauge!("ringtail_replicate_groups_led").set(led.count() as f64);
         metrics::gauge!("ringtail_replicate_leaderless_groups").set(leaderless.count() as f64);
         metrics::gauge!("ringtail_replicate_lag_entries").set(lag as f64);
+        let failing = ring
+            .partitions
+            .status()
+            .into_iter()
+            .map(|it| it.failing_sites as u64)
+            .sum();
+        ring.health
+            .node_health
+            .update_site_faults(|faults| faults.failing_sites = failing);
+        let is_healthy = ring.replica_faults(ring.health.node).is_healthy();
+        metrics::gauge!("ringtail_replicate_replicas_healthy").set(f64::from(is_healthy));
+        let backup_seconds = ring
+            .backup_age
+            .last()
+            .map_or(0, |last| last.began.0 / 1_000);
+        metrics::gauge!("ringtail_backup_last_good_unix_seconds").set(backup_seconds as f64);
         let input = ring.health_input();
         let condition = HealthSummary::assess(&input).condition();
         metrics::gauge!("ringtail_replicate_underreplicated_groups")

@@ -28,6 +28,7 @@ const SITES_MAX: usize = 1_000;
 #[derive(Clone)]
 pub(crate) struct NodeStatusService {
     pub(crate) node: NodeId,
+    pub(crate) commit: &'static str,
     pub(crate) metadata: Metadata,
     pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) raft: Arc<RaftNode>,
@@ -61,6 +62,7 @@ impl NodeStatusService {
         peer::NodeLookReply {
             state: self.health.state().name().to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
+            commit: self.commit.to_owned(),
             groups: statuses.collect(),
             spool_files: self.router.spool_files_waiting() as u64,
             drops_not_kept: self.unstored_drop_count(request),

@@ -12,11 +12,15 @@ use ringtail_metadata::{
         under_replicated,
     },
 };
-use ringtail_proto::{GroupId, NodeId};
+use ringtail_partition::Partitions;
+use ringtail_proto::{GroupId, NodeId, UnixMillis};
 use ringtail_raft::{Group, RaftNode};
 use ringtail_router::Router;
 
-use crate::{archive::ArchiveService, mirror::MirrorService};
+use crate::{archive::ArchiveService, backups::BackupAge, mirror::MirrorService};
+
+/// The time by which a group may be ahead of the clock. A leader with a smaller offset has its own alert.
+const TIME_AHEAD_MS_MAX: i64 = 15 * 60_000;
 
 /// Describes the ring from the metadata and the peer connections. It makes no remote calls, so it is fast even if most
 /// nodes are down.
@@ -25,6 +29,8 @@ pub(crate) struct ClusterOverview {
     pub(crate) metadata: Metadata,
     pub(crate) health: PeerHealth,
     pub(crate) raft: Arc<RaftNode>,
+    pub(crate) partitions: Arc<Partitions>,
+    pub(crate) backup_age: BackupAge,
     pub(crate) router: Router,
     pub(crate) archive_service: ArchiveService,
     pub(crate) mirror_service: MirrorService,
@@ -88,15 +94,32 @@ impl ClusterOverview {
                 .iter()
                 .map(|node| (*node, self.missing_files(*node)))
                 .collect(),
-            damaged: responsive
+            replica_faults: responsive
                 .iter()
-                .map(|node| (*node, self.replica_faults(*node).damaged))
+                .map(|node| (*node, self.replica_faults(*node)))
                 .collect(),
+            site_faults: responsive
+                .iter()
+                .map(|node| (*node, self.health.node_health.site_faults(*node)))
+                .collect(),
+            ahead_of_clock: self.groups_ahead_of_clock(),
+            hours_without_backup: self.backup_age.hours_overdue(),
             stopped_by_zone: groups_stopped_by_zone(&nodes, &placement),
         }
     }
 
-    fn replica_faults(&self, node: NodeId) -> ReplicaFaults {
+    fn groups_ahead_of_clock(&self) -> BTreeSet<GroupId> {
+        let limit = UnixMillis(self.partitions.clock().now().0 + TIME_AHEAD_MS_MAX);
+        let mut groups = self.partitions.hosted();
+        groups.retain(|group| {
+            self.partitions
+                .leader_time(*group)
+                .is_ok_and(|time| time > limit)
+        });
+        groups
+    }
+
+    pub(super) fn replica_faults(&self, node: NodeId) -> ReplicaFaults {
         self.health
             .node_health
             .replica_faults(node)

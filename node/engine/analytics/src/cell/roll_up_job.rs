@@ -12,7 +12,7 @@ use super::{
     table::CellTable,
     wire::RollupDecodeError,
 };
-use crate::{Dimension, HourRows, RowError, Zone, zone::DAY_MS};
+use crate::{Dimension, HourRows, RowError, SiteHeader, Zone, zone::DAY_MS};
 
 /// An error from computing day or month rollups.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -78,6 +78,33 @@ pub fn roll_up(
         Some(error) if pass.writes.is_empty() => Err(error.into()),
         _ => Ok(pass.writes),
     }
+}
+
+/// Computes all due rollups of one month, which must have none.
+pub(crate) fn roll_up_whole_month(
+    rows: &dyn RowReader,
+    header: &SiteHeader,
+    month: Span,
+    hot_from: HourStart,
+) -> Result<Vec<RowWrite>, RollUpError> {
+    let mut pass = RollUpPass {
+        rows,
+        sketch_key: header.sketch_key,
+        days_left: usize::MAX,
+        writes: Vec::new(),
+        read_error: None,
+    };
+    let end = month.end.min(hot_from);
+    if let Some(hour) = first_hour(rows, month.start, end)? {
+        pass.roll_up_days(&header.zone, hour, end)?;
+    }
+    if let Some(error) = pass.read_error {
+        return Err(error.into());
+    }
+    if month.end <= hot_from {
+        roll_up_month(rows, month, &mut pass.writes)?;
+    }
+    Ok(pass.writes)
 }
 
 /// The state of one call to [`roll_up`].
@@ -207,10 +234,10 @@ pub fn remove_rollups_covering(
 
 /// The hours of a local day or month.
 #[derive(Clone, Copy)]
-pub(super) struct Span {
-    pub(super) start: HourStart,
+pub(crate) struct Span {
+    pub(crate) start: HourStart,
     /// The first hour after the span.
-    pub(super) end: HourStart,
+    pub(crate) end: HourStart,
 }
 
 const fn start_time(hour: HourStart) -> UnixMillis {
@@ -224,7 +251,7 @@ pub(super) fn day_of(zone: &Zone, hour: HourStart) -> Span {
     Span { start, end }
 }
 
-fn month_of(zone: &Zone, hour: HourStart) -> Span {
+pub(crate) fn month_of(zone: &Zone, hour: HourStart) -> Span {
     let start = zone.month_of(start_time(hour));
     // 33 days after the start is in the next month, regardless of the lengths of both months.
     let end = zone.month_of(UnixMillis(start.0.saturating_add(33 * DAY_MS)));
@@ -232,7 +259,7 @@ fn month_of(zone: &Zone, hour: HourStart) -> Span {
 }
 
 /// Returns the earliest hour in `from..to` that has a rollup.
-pub(super) fn first_hour(
+pub(crate) fn first_hour(
     rows: &dyn RowReader,
     from: HourStart,
     to: HourStart,

@@ -25,7 +25,8 @@ use super::{
     version_1::RowV1,
 };
 use crate::{
-    CellTable, Dimension, HitSelection, ROLLUP_VALUES_MAX, fold_dimension, interner::Interner,
+    CellTable, Dimension, HitSelection, HourRollup, ROLLUP_VALUES_MAX, fold_dimension, fold_hour,
+    interner::Interner,
 };
 
 /// The supported versions of an hour's rows. Version 2 adds event lists. Older binaries in a ring read only version 1.
@@ -140,6 +141,18 @@ impl StoredHour {
     pub(crate) fn lists_events(&self) -> bool {
         let mut segments = self.rows.iter().map(|row| &row.segment);
         segments.any(|segment| !segment.list.is_unlisted())
+    }
+
+    /// Returns the encoded rollup of the hour. `encoded` is the result of [`Self::encode`].
+    pub(crate) fn rollup(&self, encoded: &[u8], sketch_key: u64) -> Bytes {
+        if self.lists_events() {
+            let rows = self.hour_rows(HitSelection::Of(Dimension::Total));
+            let total = fold_dimension(rows.iter(), &rows, Dimension::Total, sketch_key);
+            HourRollup::encode_total(total, encoded)
+        } else {
+            let rows = self.hour_rows(HitSelection::All);
+            fold_hour(rows.iter(), &rows, sketch_key).encode()
+        }
     }
 
     /// Returns a canonical encoding of each row, which uses value strings instead of ids and so depends only on the

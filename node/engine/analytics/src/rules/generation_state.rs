@@ -11,7 +11,7 @@ use ringtail_proto::{
 };
 
 use super::CompiledRules;
-use crate::{SiteState, StateError, remove_rollups_covering, state::RowChanges};
+use crate::{ContentHashes, SiteState, StateError, remove_rollups_covering, state::RowChanges};
 
 /// A site's state together with the rules of its generation. Every change to the state passes through the rules.
 ///
@@ -240,6 +240,16 @@ impl GenerationState {
     pub fn state_hash(&self, rows: &dyn RowReader) -> Result<[u8; 32], StateError> {
         self.state
             .state_hash(&RowChanges::new(rows, self.unwritten.clone()))
+    }
+
+    /// See [`SiteState::content_hashes`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read.
+    pub fn content_hashes(&self, rows: &dyn RowReader) -> Result<ContentHashes, StateError> {
+        self.state
+            .content_hashes(&RowChanges::new(rows, self.unwritten.clone()))
     }
 }
 

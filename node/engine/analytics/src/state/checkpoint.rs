@@ -12,8 +12,7 @@ use super::{
     site_state::{REBUILD_BYTES_MIN, SiteState},
 };
 use crate::{
-    Dimension, HitSelection,
-    cell::{HourRollup, fold_dimension, fold_hour, remove_rollups_covering},
+    cell::remove_rollups_covering,
     interner::Interner,
     ledger::Ledger,
     rows::{
@@ -134,18 +133,9 @@ impl SiteState {
             if *hour < expiry.expired_before {
                 continue;
             }
-            let key = self.settings.sketch_key;
-            let rollup = if stored.lists_events() {
-                let rows = stored.hour_rows(HitSelection::Of(Dimension::Total));
-                let total = fold_dimension(rows.iter(), &rows, Dimension::Total, key);
-                HourRollup::encode_total(total, &encoded)
-            } else {
-                let rows = stored.hour_rows(HitSelection::All);
-                fold_hour(rows.iter(), &rows, key).encode()
-            };
             writes.push(RowWrite {
                 row: SiteRow::HourRollup(*hour),
-                value: Some(rollup),
+                value: Some(stored.rollup(&encoded, self.settings.sketch_key)),
             });
             for write in remove_rollups_covering(rows, &self.settings.zone, *hour)? {
                 if !writes.contains(&write) {

@@ -33,6 +33,8 @@ pub struct SiteHeader {
     pub hot_from: Option<HourStart>,
     /// The key of the site's visitor hashes.
     pub sketch_key: u64,
+    /// Only totals remain of the hours before this one.
+    pub expired_before: HourStart,
 }
 
 impl SiteHeader {
@@ -50,6 +52,7 @@ impl SiteHeader {
             zone: settings.zone,
             hot_from: body.hot_from,
             sketch_key: settings.sketch_key,
+            expired_before: body.expiry.expired_before,
         }))
     }
 }

@@ -15,6 +15,7 @@ mod ledger;
 mod rule_set;
 mod rules;
 mod rules_model;
+mod scrub;
 mod support;
 mod visits;
 mod zones;

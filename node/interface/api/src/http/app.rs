@@ -56,6 +56,8 @@ pub fn ready_routes(
     let subscriptions = web::Data::new(services.subscriptions.clone());
     let reprocess = web::Data::new(services.reprocess.clone());
     let erasures = web::Data::new(services.erasures.clone());
+    let scrub = web::Data::new(services.scrub.clone());
+    let authority = web::Data::new(services.authority.clone());
     let forecasting = web::Data::new(forecasting.clone());
     let gateway = web::Data::from(gateway);
     move |config| {
@@ -83,6 +85,8 @@ pub fn ready_routes(
             .app_data(backups.clone())
             .app_data(subscriptions.clone())
             .app_data(reprocess.clone())
+            .app_data(scrub.clone())
+            .app_data(authority.clone())
             .app_data(erasures.clone());
         ringtail_gateway::configure(config, gateway.clone());
         super::configure(config);

@@ -7,7 +7,7 @@ use std::sync::{
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::HealthDocument;
-use ringtail_membership::{NodeLifecycle, ingest_state};
+use ringtail_membership::{NodeHealthMonitor, NodeLifecycle, ingest_state};
 use ringtail_metadata::MetadataView;
 use ringtail_router::IngestGate;
 
@@ -18,6 +18,8 @@ pub struct HealthView {
     pub health: Arc<NodeLifecycle>,
     /// True once the node has been an up-to-date voter of all its groups.
     pub has_caught_up: Arc<AtomicBool>,
+    /// The health of this node's replicas and of those of its peers.
+    pub node_health: Arc<NodeHealthMonitor>,
     /// Reports whether the node accepts events.
     pub gate: Arc<IngestGate>,
     /// The local view of the metadata.
@@ -49,13 +51,17 @@ pub(super) async fn ready(view: web::Data<HealthView>) -> HttpResponse {
     }
 }
 
-/// Reports whether the node is ready and has caught up with the ring since it started.
+/// Reports whether the node is ready, has caught up with the ring since it started, and has healthy replicas. Without a
+/// healthy peer it ignores their faults, because the ring would otherwise have no available node.
 pub(super) async fn caught_up(view: web::Data<HealthView>) -> HttpResponse {
-    if view.has_caught_up.load(Ordering::Relaxed) {
-        ready(view).await
+    let state = if !view.has_caught_up.load(Ordering::Relaxed) {
+        "catching_up"
+    } else if view.node_health.is_worse_than_a_peer() {
+        "repairing"
     } else {
-        HttpResponse::ServiceUnavailable().json(document("catching_up", None))
-    }
+        return ready(view).await;
+    };
+    HttpResponse::ServiceUnavailable().json(document(state, None))
 }
 
 /// Reports that the node has no data and belongs to no ring.

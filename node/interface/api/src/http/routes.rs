@@ -14,7 +14,7 @@ use ringtail_metadata::{Annotation, SavedFunnel, Segment, SharedLink};
 use super::{
     accounts, analyses, archive, assets, authorization::authorize, backups, data_api, erasures,
     events, export, forecasts, health, imported_totals, imports, json_config, keys, links,
-    middleware::run_to_completion, query, quotas, rates, records, reprocess, ring, session,
+    middleware::run_to_completion, query, quotas, rates, records, repair, reprocess, ring, session,
     sign_in, sites, sources, sso, status, subscribe, teams, users,
 };
 
@@ -176,6 +176,10 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::GetSite => web::to(sites::show),
         ApiRoute::ChangeSite => web::to(sites::change),
         ApiRoute::DeleteSite => web::to(erasures::delete_site),
+        ApiRoute::DeleteSiteRestorably => web::to(erasures::delete_site_restorably),
+        ApiRoute::ListDeletedSites => web::to(erasures::deleted_sites),
+        ApiRoute::RestoreSite => web::to(erasures::restore_site),
+        ApiRoute::PurgeSite => web::to(erasures::purge_site),
         ApiRoute::GetDefaultQuota | ApiRoute::GetQuota => web::to(quotas::show),
         ApiRoute::ChangeDefaultQuota | ApiRoute::ChangeQuota => web::to(quotas::change),
         ApiRoute::GetUsage => web::to(quotas::usage),
@@ -278,6 +282,10 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::GetArchive => web::to(archive::show),
         ApiRoute::ArchiveNow => web::to(archive::archive_now),
         ApiRoute::VerifyArchive => web::to(archive::verify),
+        ApiRoute::RepairArchive => web::to(repair::repair_archive),
+        ApiRoute::StartVerification => web::to(repair::begin_verification),
+        ApiRoute::GetVerification => web::to(repair::verification),
+        ApiRoute::RotateAuthority => web::to(repair::rotate_authority),
         ApiRoute::StartBackup => web::to(backups::begin),
         ApiRoute::GetBackup => web::to(backups::show),
         ApiRoute::Live => web::to(health::live),

@@ -14,7 +14,7 @@ use ringtail_proto::{Generation, GroupId, NodeId, SiteGeneration, SiteId};
 use ringtail_runtime::spawn_blocking;
 
 use super::{ErasureError, ErasureJob, log_failure};
-use crate::archive::exclusions;
+use crate::{archive::exclusions, log_flush::flush_logs};
 
 /// The locations that must be purged before the log and the store files, because purging them leaves data in those
 /// files.
@@ -35,7 +35,15 @@ impl ErasureJob {
         }
         // Other nodes depend on this too: only a group's leader can archive its log, and no replica purges the log
         // before that.
-        log_failure(self.flush_all().await);
+        log_failure(
+            flush_logs(
+                &self.metadata,
+                &self.store,
+                &self.partitions,
+                &self.archive_service,
+            )
+            .await,
+        );
         for erasure in &purging {
             log_failure(self.purge_locations(erasure).await);
         }
@@ -78,19 +86,6 @@ impl ErasureJob {
                 && before.all(|location| erasure.is_cleared(self.node, *location))
         });
         due
-    }
-
-    /// Checkpoints, archives and purges the logs of all groups now instead of on schedule.
-    async fn flush_all(&self) -> Result<(), ErasureError> {
-        self.metadata
-            .advance_durable_index(Arc::clone(&self.store))
-            .await?;
-        self.partitions.checkpoint_all().await?;
-        if let Some(archiver) = self.archive_service.archiver() {
-            archiver.run_once(true).await;
-            self.partitions.checkpoint_all().await?;
-        }
-        Ok(())
     }
 
     /// Purges one location. Returns `true` if no data of the subject remains there.

@@ -368,9 +368,26 @@ impl TestSite {
                 .unwrap();
     }
 
+    /// Returns both kinds of hash. This also checks that a scrub would leave the stored rollups unchanged.
     pub fn hash(&self) -> String {
-        let hash = self.generation.state_hash(&self.rows).unwrap();
-        hash.iter().map(|byte| format!("{byte:02x}")).collect()
+        assert_eq!(self.rollup_corrections(), []);
+        let state = self.generation.state_hash(&self.rows).unwrap();
+        let content = self.generation.content_hashes(&self.rows).unwrap();
+        let bytes = state.iter().chain(&content.exact);
+        bytes.map(|byte| format!("{byte:02x}")).collect()
+    }
+
+    pub fn rollup_corrections(&self) -> Vec<RowWrite> {
+        let (mut all, mut from) = (Vec::new(), HourStart(i64::MIN));
+        let Some(header) = ringtail_analytics::SiteHeader::load(&self.rows).unwrap() else {
+            return all;
+        };
+        let check = |from| ringtail_analytics::check_rollups(&self.rows, &header, from).unwrap();
+        while let Some((corrections, next)) = check(from) {
+            all.extend(corrections);
+            from = next;
+        }
+        all
     }
 
     /// Returns the cells of an hour from memory or the store.

@@ -1,0 +1,74 @@
+//! Objects of which the ring has no intact copy, and the acceptance of their loss.
+
+use ringtail_proto::{
+    GroupId, SiteId,
+    stored::{ArchiveObject, ArchiveTable, CarriedRemoval},
+};
+
+use crate::{Archiver, HistoryError, Removal, proposal::ProposedChange};
+
+impl Archiver {
+    /// Returns the objects of a group that cannot be read and that no peer has.
+    ///
+    /// # Errors
+    /// Fails if the group is not on this node.
+    pub fn lost_objects(&self, group: GroupId) -> Result<Vec<ArchiveObject>, HistoryError> {
+        // All nodes read the same copy of a shared archive.
+        if self.archive.options().location.is_shared() {
+            return self.unreadable_objects(group);
+        }
+        let mut missing = self.partitions.missing_objects(group)?;
+        let fetches = self.fetches.lock();
+        let progress = fetches.get(&group);
+        missing.retain(|object| progress.is_some_and(|progress| progress.is_lost(object)));
+        Ok(missing)
+    }
+
+    /// Removes a lost object from the manifest. Records that `sites` lack events, so that no generation is built from the
+    /// rest. Returns false if this node does not lead the group, or if the object is no longer listed.
+    ///
+    /// # Errors
+    /// Fails if the group is not on this node or the outcome is unknown.
+    pub async fn accept_loss(
+        &self,
+        group: GroupId,
+        object: &ArchiveObject,
+        sites: &[SiteId],
+    ) -> Result<bool, HistoryError> {
+        let _paused = self.pause(group).await;
+        let Some(term) = self.partitions.archive_state(group)?.leading_term else {
+            return Ok(false);
+        };
+        let recorded = self.partitions.archive_manifest(group)?.removal_progress;
+        let truncation = |site: &SiteId| {
+            let recorded = recorded.get(&(*site, Removal::RETENTION));
+            let truncation = CarriedRemoval {
+                site: site.0,
+                removal: Removal::RETENTION,
+                has_taken: true,
+                ..recorded.copied().unwrap_or_default()
+            };
+            let removal = Removal::ACCEPTED_LOSS;
+            [
+                truncation,
+                CarriedRemoval {
+                    removal,
+                    ..truncation
+                },
+            ]
+        };
+        // Visits are derived from the store, so the leader writes them again.
+        let is_visits = object.table() == ArchiveTable::Visits;
+        let change = ProposedChange {
+            removed: vec![object.path.clone()],
+            progress: sites
+                .iter()
+                .filter(|_| !is_visits)
+                .flat_map(truncation)
+                .collect(),
+            visits_index: is_visits.then_some(0),
+            ..ProposedChange::default()
+        };
+        self.commit_change(group, term, change).await
+    }
+}
