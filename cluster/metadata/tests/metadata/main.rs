@@ -9,6 +9,8 @@ mod generation_sets;
 mod golden;
 mod group;
 mod group_reconciler;
+mod kept_data;
+mod levels;
 mod machine;
 mod nodes;
 mod plan;
