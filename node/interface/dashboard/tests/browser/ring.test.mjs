@@ -105,6 +105,9 @@ describe("a ring of three", () => {
       .waitFor();
     await nodes.filter({ hasText: en.ring.states.ready }).nth(2).waitFor();
     await groups.getByText(pattern(en.ring.groups.allHealthy(any))).waitFor();
+    await page.getByRole("row", { name: `${en.ring.jobs.lastBackup} ${en.ring.jobs.noBackup}` }).waitFor();
+    const { version } = await first.api("GET", "/api/v1/status");
+    await nodes.filter({ hasText: version }).nth(2).waitFor();
     assert.equal(await page.getByRole("listitem").count(), 0, "no action is recommended");
     await checkView(page, "admin-cluster", { forOperators: true });
     assert.deepEqual(problems, []);

@@ -4,12 +4,14 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
+import { addUser, signIn } from "./support/accounts.mjs";
 import { chromium } from "./support/browser.mjs";
 import { card, chooseAction, confirm, copyable, flip, saveField } from "./support/controls.mjs";
 import { startSmtp } from "./support/smtp.mjs";
 import { startStaff } from "./support/staff.mjs";
 import { any, de, en, oneOf, pattern, startsWith } from "./support/text.mjs";
 import { checkView, hostileName, hostileText } from "./support/views.mjs";
+import { eventually } from "./support/wait.mjs";
 
 describe("the settings of a site", () => {
   const domain = "settings.test";
@@ -295,6 +297,49 @@ describe("the settings of a site", () => {
     await assertStored({ archive_days: 0 });
   });
 
+  test("visits that an old retention keeps are deleted only after their own confirmation", async () => {
+    const { keptVisits, retention } = en.privacy;
+    await staff.node.api("PATCH", path, { archive_days: 400 });
+    await staff.owner.open(`/${domain}/-/settings/privacy`);
+    await page.getByText(retention.current(400)).waitFor();
+    assert.equal(await page.getByText(keptVisits.notice).count(), 0);
+
+    // Only an upgrade turns the setting on, so it is added to the responses.
+    const patches = [];
+    await page.route(`**${path}`, async (route) => {
+      if (route.request().method() === "PATCH") patches.push(route.request().postDataJSON());
+      const response = await route.fetch();
+      await route.fulfill({
+        response,
+        json: { ...(await response.json()), keep_visits: !patches.some((patch) => "keep_visits" in patch) },
+      });
+    });
+    try {
+      await staff.node.api("PATCH", `${path}/quota`, { retention_days: 300 });
+      await page.reload();
+      await page.getByText(retention.current(300)).waitFor();
+      await staff.owner.idle();
+      assert.equal(await page.getByText(keptVisits.notice).count(), 0, "the shorter retention of the quota deletes the visits");
+      await staff.node.api("PATCH", `${path}/quota`, { retention_days: null });
+
+      await page.reload();
+      await page.getByText(keptVisits.notice).waitFor();
+      await checkView(page, "settings-kept-visits");
+      await saveField(page, retention.label, "500");
+      await page.getByText(keptVisits.current(500)).waitFor();
+      await button(keptVisits.button).click();
+      await dialog().getByText(keptVisits.warning).waitFor();
+      assert.deepEqual(patches, [{ archive_days: 500 }]);
+      await button(keptVisits.confirm).click();
+      await page.getByText(retention.current(500)).waitFor();
+      assert.equal(await page.getByText(keptVisits.notice).count(), 0);
+      assert.deepEqual(patches, [{ archive_days: 500 }, { keep_visits: false }]);
+    } finally {
+      await page.unrouteAll({ behavior: "ignoreErrors" });
+      await staff.node.api("PATCH", path, { archive_days: 0 });
+    }
+  });
+
   test("the usage shows the share of the monthly limit", async () => {
     await staff.node.api("PATCH", `${path}/quota`, { events_per_month: 10 });
     await go(en.sections.names.usage);
@@ -389,5 +434,120 @@ describe("the settings of a site", () => {
     await button(en.ownership.delete.confirm, heir).click();
     await heir.waitForURL(staff.node.url + "/");
     await assert.rejects(staff.node.api("GET", "/api/v1/sites/new.test"), /404/);
+    await card(heir, en.home.deleted.title).getByText("new.test", { exact: true }).waitFor();
+  });
+
+  describe("the deletion of a user's only site", () => {
+    const domain = "only.test";
+    const path = `/api/v1/sites/${domain}`;
+    const text = en.home.deleted;
+
+    let user, page, api, site;
+
+    before(async () => {
+      await addUser(staff.node, "single@staff.test");
+      user = await chromium.merchant({ timezoneId: "UTC" });
+      page = user.page;
+      api = await signIn(page, staff.node, "single@staff.test");
+      site = await api("POST", "/api/v1/sites", { domain });
+      await staff.send(domain, [{ visitor: "a" }, { visitor: "b" }]);
+      await eventually(() => staff.total(domain, "pageviews"), 2);
+    });
+
+    after(() => user?.close());
+
+    const deletedSites = async () => (await api("GET", "/api/v1/deleted-sites")).sites;
+    const deletedCard = () => card(page, text.title);
+
+    /** Opens a dialog that asks for the domain, checks its warning, and confirms it. */
+    async function confirmWithDomain(opener, { warning, confirm }) {
+      await button(opener, page).click();
+      const dialog = page.getByRole("dialog");
+      await dialog.getByText(warning).waitFor();
+      assert.ok(await button(confirm, dialog).isDisabled());
+      await dialog.getByLabel(en.app.typeToConfirm(domain)).fill(domain);
+      await button(confirm, dialog).click();
+      await dialog.waitFor({ state: "detached" });
+    }
+
+    async function deleteSite() {
+      await page.goto(`${staff.node.url}/${domain}/-/settings/ownership`);
+      await confirmWithDomain(en.ownership.delete.title, en.ownership.delete);
+    }
+
+    test("the first-use page lists the site with the date of its erasure", async () => {
+      await deleteSite();
+      await page.getByRole("heading", { name: en.home.welcome }).waitFor();
+      await assert.rejects(staff.node.api("GET", path), /404/);
+      const [deleted, ...others] = await deletedSites();
+      assert.deepEqual([deleted.id, deleted.domain, others], [site.id, domain, []]);
+      const erased = new Date(deleted.restorable_until);
+      assert.equal(erased - new Date(deleted.deleted), 7 * 86_400_000);
+      // The abbreviations of months differ between versions of ICU.
+      const date = `${erased.getUTCDate()} ${any} ${erased.getUTCFullYear()}${any}${erased.toISOString().slice(11, 16)}`;
+      await deletedCard()
+        .getByRole("listitem")
+        .filter({ hasText: domain })
+        .getByText(pattern(text.erasedOn(date)))
+        .waitFor();
+      await checkView(page, "home-deleted-sites");
+    });
+
+    test("another user sees no deleted sites, and a read key does not request them", async () => {
+      await staff.viewer.open("/");
+      await staff.viewer.page.getByRole("link", { name: "teamless.test" }).waitFor();
+      await staff.viewer.idle();
+      assert.equal(await card(staff.viewer.page, text.title).count(), 0);
+
+      const { secret } = await staff.node.cli("key", "add", "--scope", "read");
+      const reader = await chromium.merchant();
+      await reader.page.goto(`${staff.node.url}/#token=${secret}`);
+      await reader.page.getByRole("link", { name: "teamless.test" }).waitFor();
+      await reader.idle();
+      assert.equal(await reader.page.getByRole("alert").count(), 0);
+      assert.deepEqual(
+        reader.requested.filter((url) => url.includes("/api/v1/deleted-sites")),
+        [],
+      );
+      await reader.close();
+    });
+
+    test("the site is restored with its history once its domain is available", async () => {
+      await staff.node.post("/api/v1/sites", { domain });
+      await button(text.restoreSite(domain), page).click();
+      await deletedCard().getByRole("alert").getByText(text.domainTaken(domain)).waitFor();
+      await staff.node.post(`${path}/delete-restorably`, {});
+
+      await button(text.restoreSite(domain), page).click();
+      await page.getByRole("link", { name: domain }).waitFor();
+      await user.idle();
+      assert.equal(await deletedCard().count(), 0);
+      assert.deepEqual(await deletedSites(), []);
+      assert.equal((await api("GET", path)).id, site.id);
+      assert.equal(await staff.total(domain, "pageviews"), 2);
+    });
+
+    test("a site that is deleted now can no longer be restored", async () => {
+      await deleteSite();
+      await confirmWithDomain(text.purgeSite(domain), text);
+      await deletedCard().waitFor({ state: "detached" });
+      assert.deepEqual(await deletedSites(), []);
+      await assert.rejects(api("POST", `/api/v1/deleted-sites/${site.id}/restore`), /returned 404/);
+    });
+
+    test("before an upgrade is complete, a permanent deletion needs its own confirmation", async () => {
+      const { id } = await api("POST", "/api/v1/sites", { domain });
+      const error = "the command requires feature level 8 on all nodes, but the ring is at 7; upgrade all nodes first";
+      await page.route(/\/delete-restorably$/, (route) => route.fulfill({ status: 409, json: { error, kind: "conflict" } }));
+      await deleteSite();
+      await page.getByRole("alert").getByText(en.ownership.delete.needsUpgrade).waitFor();
+      assert.equal((await api("GET", path)).id, id);
+      await checkView(page, "settings-permanent-deletion");
+
+      await confirmWithDomain(en.ownership.deletePermanently.button, en.ownership.deletePermanently);
+      await page.waitForURL(staff.node.url + "/");
+      await assert.rejects(staff.node.api("GET", path), /404/);
+      assert.deepEqual(await deletedSites(), []);
+    });
   });
 });

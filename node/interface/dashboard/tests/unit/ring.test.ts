@@ -62,6 +62,8 @@ test("each finding has its commands", () => {
   const few: Finding = { kind: "few_replicas", groups: 2, groups_all: 2 };
   expect(commands([few], { state: "draining" })).toEqual(["ringtail token create", "ringtail activate 3"]);
   expect(commands([{ kind: "unsettled", groups: 1 }])).toEqual(["until ringtail status > /dev/null; do sleep 1; done"]);
+  expect(commands([{ kind: "archive_lost", nodes: [2], files: 1 }])).toEqual(["ringtail archive repair"]);
+  expect(commands([{ kind: "replicas_differ", groups: [1] }])).toEqual(["ringtail verify"]);
   expect(steps(snapshot([silent]), server)[0]?.label).toContain("node 3 (192.0.2.3)");
 });
 
@@ -91,6 +93,31 @@ test("English uses the node's sentences, and German builds them from the finding
   expect(translate(failing)).toBe("Ereignisse von Server 2 werden nicht archiviert, und das Log wächst: …");
   expect(translate({ kind: "mirror_fails", reason: "…" })).toBe("Der Spiegel wird nicht beschrieben: …");
   expect(de.finding({ kind: "new" } as unknown as Finding, "as it came")).toBe("as it came");
+});
+
+test.each<[Finding, string]>([
+  [{ kind: "archive_lost", nodes: [2], files: 3 }, "„ringtail archive repair“"],
+  [{ kind: "log_damaged", nodes: [2, 3] }, "Log von Server 2 und 3 ist beschädigt"],
+  [{ kind: "unreachable", nodes: [2] }, "nicht mit Server 2 verbinden"],
+  [{ kind: "replicas_differ", groups: [4] }, "Kopien von 1 Gruppe unterscheiden"],
+  [{ kind: "sites_fail", nodes: [1, 2], sites: 5 }, "Server 1 und 2 können 5 Websites nicht laden"],
+  [{ kind: "time_ahead", groups: [4, 5] }, "Zeit von 2 Gruppen"],
+  [{ kind: "backup_late", hours: 49 }, "Seit 49 Stunden"],
+])("German describes %o", (finding, part) => expect(de.finding(finding, "")).toContain(part));
+
+test("a version has its commit if the node knows it", () => {
+  const version = (change: Partial<RingNode>) => nodeRows(snapshot([], change))[2]?.version;
+  expect(version({ version: "1.2.0", commit: "0123456789abcdef" })).toBe("1.2.0, 01234567");
+  for (const commit of [null, "unknown"]) expect(version({ version: "1.2.0", commit })).toBe("1.2.0");
+  expect(version({ version: null })).toBe("–");
+});
+
+test("the last backup shows its age, and is marked when it is late", () => {
+  const [late, well] = [snapshot([{ kind: "backup_late", hours: 49 }]), snapshot([])];
+  late.status.last_backup = { name: "nightly", to: "s3://backups", age_seconds: 49 * 3_600 };
+  expect(jobs(late).at(-1)).toEqual({ label: "Last good backup", state: "2 days ago: nightly at s3://backups", isFailing: true });
+  well.status.last_backup = null;
+  expect(jobs(well).at(-1)).toEqual({ label: "Last good backup", state: "None", isFailing: false });
 });
 
 test("an unreachable node shows when it was last seen, and its groups are unhealthy", () => {

@@ -9,7 +9,7 @@ export const accountText = localized(
     languageHint: "Applies to this browser and to the emails about your account.",
     delete: "Delete account",
     deleteHint: "This removes your account and memberships permanently. Transfer or delete the sites of teams that only you own first.",
-    deleteWarning: "You will be signed out everywhere. This cannot be undone.",
+    deleteWarning: "You will be signed out everywhere, and deleted sites that only you own are erased. This cannot be undone.",
     lastOwner:
       "You are the last operator, or the only owner of a team that has sites or members. Pass on that role or empty the team first.",
     currentPassword: "Current password",
@@ -62,7 +62,8 @@ export const accountText = localized(
     delete: "Konto löschen",
     deleteHint:
       "Ihr Konto und Ihre Mitgliedschaften werden dauerhaft entfernt. Übertragen oder löschen Sie zuerst die Websites der Teams, deren einziger Inhaber Sie sind.",
-    deleteWarning: "Sie werden überall abgemeldet. Das lässt sich nicht rückgängig machen.",
+    deleteWarning:
+      "Sie werden überall abgemeldet, und gelöschte Websites, die nur Ihnen gehören, werden endgültig entfernt. Das lässt sich nicht rückgängig machen.",
     lastOwner:
       "Sie sind der letzte Betreiber oder der einzige Inhaber eines Teams mit Websites oder Mitgliedern. Geben Sie diese Rolle zuerst weiter, oder leeren Sie das Team.",
     currentPassword: "Aktuelles Passwort",

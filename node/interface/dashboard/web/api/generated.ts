@@ -195,6 +195,15 @@ export type ArchiveObjectDocument = {
   to: ApiTime;
 };
 
+export type ArchiveRepair = {
+  accept_loss?: boolean;
+  from?: string | null;
+};
+
+export type ArchiveRepairDocument = {
+  files: LostFileDocument[];
+};
+
 export type ArchiveRunDocument = {
   copies: number;
   failures: number;
@@ -250,6 +259,11 @@ export type AuditEntryDocument = {
 
 export type AuditLogDocument = {
   records: AuditEntryDocument[];
+};
+
+export type AuthorityDocument = {
+  fingerprint: string;
+  nodes: number[];
 };
 
 export type BackfillsDocument = {
@@ -412,6 +426,17 @@ export type CursorLine = {
 };
 
 export type DateRangeSpec = string | [string, string];
+
+export type DeletedSiteDocument = {
+  deleted: ApiTime;
+  domain: string;
+  id: TextId;
+  restorable_until: ApiTime;
+};
+
+export type DeletedSiteList = {
+  sites: DeletedSiteDocument[];
+};
 
 export type DeliveryDocument = {
   attempts: number;
@@ -887,6 +912,25 @@ export type HealthFindingDocument = {
   kind: "store_damaged";
   nodes: number[];
 } | {
+  kind: "log_damaged";
+  nodes: number[];
+} | {
+  kind: "unreachable";
+  nodes: number[];
+} | {
+  groups: number[];
+  kind: "replicas_differ";
+} | {
+  kind: "sites_fail";
+  nodes: number[];
+  sites: number;
+} | {
+  groups: number[];
+  kind: "time_ahead";
+} | {
+  hours: number;
+  kind: "backup_late";
+} | {
   groups: number[];
   kind: "zone_risk";
   zone: string;
@@ -1071,8 +1115,18 @@ export type KeyPage = {
   next: string | null;
 };
 
+export type LastBackupDocument = {
+  age_seconds: number;
+  name: string;
+  to: string;
+};
+
 export type LatestBackup = {
   backup: BackupDocument | null;
+};
+
+export type LatestVerification = {
+  verification: VerificationDocument | null;
 };
 
 export type LeftOutCount = {
@@ -1125,6 +1179,13 @@ export type LoggedEventDocument = {
   received: ApiTime;
   time: ApiTime;
 };
+
+export type LostFileDocument = ArchiveObjectDocument & {
+  outcome: LostFileOutcome;
+  sites: number;
+};
+
+export type LostFileOutcome = "restored" | "given_up" | "lost";
 
 export type MemberDocument = {
   email: string;
@@ -1344,6 +1405,7 @@ export type NodePurgeDocument = {
 export type NodeUsageDocument = {
   bytes_in_flight: number;
   cluster: string;
+  commit: string;
   id: number;
   kept_log_bytes: number;
   keys: number;
@@ -1580,6 +1642,7 @@ export type RingGroupDocument = {
 export type RingNodeDocument = {
   answered: ApiTime | null;
   clock_offset_ms: number | null;
+  commit: string | null;
   disk_free_bytes: number | null;
   disk_full?: boolean;
   feature_level: number;
@@ -1705,6 +1768,7 @@ export type SiteDocument = {
   id: TextId;
   ignored_referrers?: string[];
   keep_source: boolean;
+  keep_visits?: boolean;
   mask_urls?: boolean;
   obey_do_not_track: boolean;
   paused: boolean;
@@ -1748,6 +1812,7 @@ export type SitePatch = {
   excluded_paths?: string[] | null;
   ignored_referrers?: string[] | null;
   keep_source?: boolean | null;
+  keep_visits?: boolean | null;
   mask_urls?: boolean | null;
   obey_do_not_track?: boolean | null;
   paused?: boolean | null;
@@ -1904,6 +1969,7 @@ export type StatusDocument = {
   collecting: IngestProblemsDocument;
   groups: LocalGroupDocument[];
   ingest: string;
+  last_backup: LastBackupDocument | null;
   lists: BundledListDocument[];
   metadata: MetadataReplicaDocument | null;
   mirror: MirrorDocument | null;
@@ -2009,6 +2075,20 @@ export type UserPatch = {
   operator?: boolean | null;
   remove_totp?: boolean;
   sign_out?: boolean;
+};
+
+export type VerificationDocument = {
+  began: ApiTime;
+  checks: number;
+  checks_done: number;
+  findings: VerificationFinding[];
+  finished: ApiTime | null;
+};
+
+export type VerificationFinding = {
+  group: number | null;
+  node: number | null;
+  text: string;
 };
 
 export type VisitDocument = {

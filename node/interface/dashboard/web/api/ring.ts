@@ -27,7 +27,8 @@ export type Status = View<
   "version",
   {
     summary: Summary;
-    node: Pick<api.NodeUsageDocument, "id">;
+    node: View<api.NodeUsageDocument, "id", { commit?: string }>;
+    last_backup?: api.LastBackupDocument | null;
     archive: Pick<api.ArchiveHealthDocument, "location" | "failure">;
     mirror: Mirror | null;
     renewals: Backfills;
@@ -41,7 +42,9 @@ export type Ring = View<api.RingDocument, never, { nodes: RingNode[]; groups: Gr
 export type RingNode = View<
   api.RingNodeDocument,
   "id" | "state" | "zone" | "peer" | "heard" | "silent_because" | "clock_offset_ms" | "disk_full" | "leads" | "replicas" | "spool_files",
-  Partial<Pick<api.RingNodeDocument, "answered" | "disk_free_bytes">> & { health: "replaying" | "ready" | "draining" | "failed" | null }
+  Partial<Pick<api.RingNodeDocument, "answered" | "disk_free_bytes" | "version" | "commit">> & {
+    health: "replaying" | "ready" | "draining" | "failed" | null;
+  }
 >;
 
 export type Group = View<

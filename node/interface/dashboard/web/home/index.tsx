@@ -12,6 +12,7 @@ import { loadPreference, savePreference } from "../storage";
 import { appText } from "../text/app";
 import { Show } from "../view/conditional";
 import { useClient } from "../view/session";
+import { DeletedSites } from "./deleted_sites";
 import { AddSite } from "./new_site";
 import { Change, SiteTable } from "./site_table";
 import { homeText as text } from "./text";
@@ -33,7 +34,14 @@ export default function Home() {
   const isFirstUse = (): boolean => client.canAddSites && list.load.value()?.search === "" && list.items().length === 0 && !list.hasMore();
   return (
     <Show when={list.load.value() || list.load.error()} fallback={<Loading />}>
-      <Show when={!isFirstUse()} fallback={<AddSite title={text.welcome} hint={text.welcomeHint} />}>
+      <Show
+        when={!isFirstUse()}
+        fallback={
+          <AddSite title={text.welcome} hint={text.welcomeHint}>
+            <DeletedSites onRestore={list.reload} />
+          </AddSite>
+        }
+      >
         <Page
           title={appText.nav.home}
           actions={
@@ -61,6 +69,7 @@ export default function Home() {
             <SiteTable sites={list.items()} />
             <p class="home-note">{text.footnote}</p>
           </PagedFrame>
+          <DeletedSites onRestore={list.reload} />
         </Page>
       </Show>
     </Show>

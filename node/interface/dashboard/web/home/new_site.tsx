@@ -1,6 +1,6 @@
 // Adds a site. If another team has its domain and sign-up is open, the user can prove control of the domain.
 
-import { createMemo, createSignal } from "solid-js";
+import { createMemo, createSignal, type JSX } from "solid-js";
 import { type Client, hasCode, hasStatus, invalid, sitePath } from "../api/client";
 import type { DomainClaimDocument, NewSite, SiteDocument, TeamDocument, TeamPage } from "../api/generated";
 import { signInOptions } from "../api/sign_in";
@@ -30,7 +30,8 @@ export default function NewSitePage() {
   return <AddSite title={appText.nav.addSite} />;
 }
 
-export function AddSite(props: { title: string; hint?: string }) {
+/** `children` appear below the form. */
+export function AddSite(props: { title: string; hint?: string; children?: JSX.Element }) {
   const client = useClient();
   const teams = createLoad((signal) => teamOptions(client, url().searchParams.get("team"), signal));
   const [address, setAddress] = createSignal("");
@@ -105,6 +106,7 @@ export function AddSite(props: { title: string; hint?: string }) {
           <Proof {...claim()} onVerify={() => create("/api/v1/domain-claims/verify", claim().site)} onCancel={() => setClaim(null)} />
         )}
       </Show>
+      {props.children}
     </Page>
   );
 }

@@ -9,6 +9,11 @@ const lagMax = 1_000;
 /** A node with a larger clock offset cannot lead a group. */
 const clockOffsetMsMax = 500;
 const jobsMax = 8;
+const commitDigits = 8;
+
+/** Returns a version with its abbreviated commit. A binary that was built outside a repository reports the commit `unknown`. */
+export const versionLabel = (version: string, commit?: string | null): string =>
+  commit && commit !== "unknown" ? `${version}, ${commit.slice(0, commitDigits)}` : version;
 
 /** Returns the health summary with advice, most severe finding first. */
 export const sentences = ({ text, also, findings }: Summary): string[] =>
@@ -50,6 +55,10 @@ function stepsOf(finding: Finding, nodes: RingNode[], server: string): Step[] {
         ...drained.map(({ id }) => ({ label: ringText.steps.activate(id), command: `ringtail activate ${id} --server ${server}` })),
       ];
     }
+    case "archive_lost":
+      return [{ label: ringText.steps.repair, command: `ringtail archive repair --server ${server}` }];
+    case "replicas_differ":
+      return [{ label: ringText.steps.verify, command: `ringtail verify --server ${server}` }];
     case "archive_copying":
     case "spooled":
     case "unsettled":
@@ -73,6 +82,7 @@ export interface NodeRow {
   isHealthy: boolean;
   /** Unusual conditions of the node. */
   remarks: string[];
+  version: string;
   disk: string;
   isFull: boolean;
   leads: number;
@@ -89,6 +99,7 @@ export function nodeRows({ status, ring }: RingSnapshot): NodeRow[] {
     state: stateOf(node),
     isHealthy: node.heard && node.health === "ready",
     remarks: [...remarksOf(node, now ?? null)],
+    version: node.version ? versionLabel(node.version, node.commit) : dash,
     disk: node.disk_free_bytes == null ? dash : formatBytes(node.disk_free_bytes),
     isFull: node.disk_full ?? false,
     leads: node.leads,
@@ -148,7 +159,7 @@ export interface Job {
   isFailing?: boolean;
 }
 
-/** Returns the running jobs, followed by the mirror and the archive. */
+/** Returns the running jobs, followed by the mirror, the archive and the last backup. */
 export function jobs({ status, ring, erasures }: RingSnapshot): Job[] {
   const { archive, mirror } = status;
   const lag = Math.max(0, ...(mirror?.groups ?? []).map(({ lag }) => lag ?? 0));
@@ -176,7 +187,16 @@ export function jobs({ status, ring, erasures }: RingSnapshot): Job[] {
         }
       : { label: ringText.jobs.mirror, state: ringText.jobs.off },
     { label: ringText.jobs.archive, state: archive.failure ?? archive.location ?? ringText.jobs.off, isFailing: archive.failure !== null },
+    ...lastBackup(status),
   ];
+}
+
+function lastBackup({ last_backup: backup, summary }: RingSnapshot["status"]): Job[] {
+  // An older node does not report backups, which does not mean that there is none.
+  if (backup === undefined) return [];
+  const state = backup ? ringText.jobs.backup(formatAge(backup.age_seconds * 1_000), backup.name, backup.to) : ringText.jobs.noBackup;
+  const isLate = (summary.findings ?? []).some(({ kind }) => kind === "backup_late");
+  return [{ label: ringText.jobs.lastBackup, state, isFailing: isLate }];
 }
 
 function moves({ moves, waiting }: RingSnapshot["ring"]["plan"]): Job[] {

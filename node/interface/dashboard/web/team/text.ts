@@ -18,7 +18,8 @@ export const teamText = localized(
     leave: "Leave team",
     leaveHint: "You lose access to the team's sites. An owner can invite you again.",
     delete: "Delete team",
-    deleteHint: "This removes the team with its memberships and invitations. Transfer or delete its sites first.",
+    deleteHint:
+      "This removes the team with its memberships and invitations. Transfer or delete its sites first. Its deleted sites can then no longer be restored.",
     shared: "Sites shared with you",
     sharedHint: "You have access to these sites without being a member of their team.",
     noShared: "No sites are shared with you.",
@@ -44,7 +45,8 @@ export const teamText = localized(
     leave: "Team verlassen",
     leaveHint: "Sie verlieren den Zugriff auf die Websites des Teams. Ein Inhaber kann Sie erneut einladen.",
     delete: "Team löschen",
-    deleteHint: "Das Team wird mit seinen Mitgliedschaften und Einladungen entfernt. Übertragen oder löschen Sie zuerst seine Websites.",
+    deleteHint:
+      "Das Team wird mit seinen Mitgliedschaften und Einladungen entfernt. Übertragen oder löschen Sie zuerst seine Websites. Seine gelöschten Websites lassen sich danach nicht mehr wiederherstellen.",
     shared: "Mit Ihnen geteilte Websites",
     sharedHint: "Auf diese Websites haben Sie Zugriff, ohne Mitglied ihres Teams zu sein.",
     noShared: "Mit Ihnen sind keine Websites geteilt.",

@@ -7,6 +7,8 @@ import { localized, plural } from "./language";
 const ofNodes = ({ nodes = [], nodes_all = 0 }: { nodes?: readonly number[]; nodes_all?: number }): string =>
   nodes.length < nodes_all ? ` von Server ${nodes.join(" und ")}` : "";
 
+const countGroups = ({ length }: readonly number[]): string => `${length} ${plural(length, "Gruppe", "Gruppen")}`;
+
 const en = {
   asOf: (time: string, node: number, version: string) => `As of ${time}, from node ${node} (${version})`,
   stale: (time: string) => `The data below is from ${time}. Another node may have newer data.`,
@@ -18,6 +20,8 @@ const en = {
     join: "Create a join token to add a new node",
     room: (machines: string) => `Check the disk usage on ${machines}`,
     activate: (node: number) => `Reactivate the drained node ${node}`,
+    repair: "List the lost archive files",
+    verify: "Compare the replicas",
     wait: "Wait until the ring is healthy",
     switch: "Reprocessing is complete: switch reports to the new generation",
     hint: "Commands with `--server` can run on any machine with an admin key in `RINGTAIL_TOKEN`.",
@@ -27,6 +31,7 @@ const en = {
   columns: {
     node: "Node",
     state: "State",
+    version: "Version",
     disk: "Free disk",
     leads: "Groups led",
     replicaNodes: "Replicas",
@@ -88,6 +93,9 @@ const en = {
     needsSpace: (node: string, room: string) => `node ${node} needs ${room} of free disk space`,
     mirror: "Mirror",
     archive: "Archive",
+    lastBackup: "Last good backup",
+    backup: (age: string, name: string, location: string) => `${age}: ${name} at ${location}`,
+    noBackup: "None",
     off: "Not configured",
     connecting: "Connecting",
     upToDate: "Up to date",
@@ -130,9 +138,23 @@ export const de: typeof en = {
       case "archive_copying":
         return `Server ${finding.nodes.join(" und ")} fehlen noch Dateien des Archivs: Halten Sie noch keinen Server an.`;
       case "archive_lost":
-        return `Kein Server hat ${finding.files} der Archivdateien: Führen Sie „ringtail archive verify“ auf Server ${finding.nodes.join(" oder ")} aus.`;
+        return `Kein Server hat ${finding.files} der Archivdateien: Führen Sie „ringtail archive repair“ aus.`;
       case "store_damaged":
         return `Der Speicher von Server ${finding.nodes.join(" und ")} ist beschädigt: Wenn das so bleibt, ersetzen Sie den Server, oder stellen Sie einen einzelnen Server aus einer Sicherung wieder her.`;
+      case "log_damaged":
+        return `Das Log von Server ${finding.nodes.join(" und ")} ist beschädigt: Starten Sie einen einzelnen Server erst neu, wenn der beschädigte Teil entfernt ist.`;
+      case "unreachable":
+        return `Ein anderer Server kann sich nicht mit Server ${finding.nodes.join(" und ")} verbinden: Prüfen Sie das Netzwerk und die Firewall des Peer-Ports.`;
+      case "replicas_differ":
+        return `Die Kopien von ${countGroups(finding.groups)} unterscheiden sich, und keine hat eine Mehrheit: Führen Sie „ringtail verify“ aus.`;
+      case "sites_fail": {
+        const who = `Server ${finding.nodes.join(" und ")} ${plural(finding.nodes.length, "kann", "können")}`;
+        return `${who} ${finding.sites} ${plural(finding.sites, "Website", "Websites")} nicht laden oder speichern, und das Log wächst: Lesen Sie dort die Fehlerausgabe (stderr).`;
+      }
+      case "time_ahead":
+        return `Die Zeit von ${countGroups(finding.groups)} ist der Uhr dieses Servers voraus, daher können Ereignisse falsch datiert oder verworfen werden: Prüfen Sie alle Uhren.`;
+      case "backup_late":
+        return `Seit ${finding.hours} ${plural(finding.hours, "Stunde", "Stunden")} ist keine Sicherung gelungen: Führen Sie „ringtail backup status“ auf dem Leiter von Gruppe 0 aus.`;
       case "zone_risk":
         return `Fällt Zone ${finding.zone} aus, ${plural(finding.groups.length, "steht Gruppe", "stehen die Gruppen")} ${finding.groups.join(", ")} still: Nehmen Sie Server in anderen Zonen auf.`;
       case "mirror_fails":
@@ -149,6 +171,8 @@ export const de: typeof en = {
     join: "Eine neue Maschine aufnehmen, mit dem Token, das dies ausgibt",
     room: (machines) => `Nachsehen, was den Platz braucht, auf der Maschine von ${machines}`,
     activate: (node) => `Den Abzug von Server ${node} rückgängig machen`,
+    repair: "Die verlorenen Archivdateien auflisten",
+    verify: "Die Kopien vergleichen",
     wait: "Warten, bis alles in Ordnung ist",
     switch: "Eine Vergangenheit nach anderen Regeln ist fertig: Berichte daraus lesen",
     hint: "Befehle mit `--server` laufen überall, mit einem Admin-Schlüssel in `RINGTAIL_TOKEN`.",
@@ -158,6 +182,7 @@ export const de: typeof en = {
   columns: {
     node: "Server",
     state: "Zustand",
+    version: "Version",
     disk: "Freier Platz",
     leads: "Leitet",
     replicaNodes: "Kopien",
@@ -220,6 +245,9 @@ export const de: typeof en = {
     needsSpace: (node, room) => `Server ${node} braucht ${room} freien Platz`,
     mirror: "Spiegel",
     archive: "Archiv",
+    lastBackup: "Letzte geprüfte Sicherung",
+    backup: (age, name, location) => `${age}: ${name} in ${location}`,
+    noBackup: "Keine",
     off: "Keiner",
     connecting: "Verbindet sich",
     upToDate: "Aktuell",

@@ -3,7 +3,7 @@
 import { createEffect, createMemo, Index } from "solid-js";
 import type { RingSnapshot } from "../api/ring";
 import { clockTime } from "../model/format";
-import { sentences, steps } from "../model/ring";
+import { sentences, steps, versionLabel } from "../model/ring";
 import { text } from "../text";
 import { ringText } from "../text/ring";
 import { Show } from "./conditional";
@@ -32,7 +32,11 @@ export function RingPage() {
       <Show when={latest()}>
         {(latest) => (
           <p class="muted" data-testid="as-of">
-            {ringText.asOf(clockTime(latest().at), latest().response.status.node.id, latest().response.status.version)}
+            {ringText.asOf(
+              clockTime(latest().at),
+              latest().response.status.node.id,
+              versionLabel(latest().response.status.version, latest().response.status.node.commit),
+            )}
           </p>
         )}
       </Show>

@@ -44,12 +44,19 @@ function TableCard(props: {
 }
 
 export function Nodes(props: { snapshot: RingSnapshot }) {
-  const { node, state, disk, leads, replicaNodes: copies } = ringText.columns;
+  const { node, state, version, disk, leads, replicaNodes: copies } = ringText.columns;
   return (
     <TableCard
       name="nodes"
       title={ringText.nodes}
-      columns={[{ name: node }, { name: state }, { name: disk }, { name: leads, isMinor: true }, { name: copies, isMinor: true }]}
+      columns={[
+        { name: node },
+        { name: state },
+        { name: version, isMinor: true },
+        { name: disk },
+        { name: leads, isMinor: true },
+        { name: copies, isMinor: true },
+      ]}
     >
       <Index each={nodeRows(props.snapshot)}>
         {(row) => (
@@ -62,6 +69,7 @@ export function Nodes(props: { snapshot: RingSnapshot }) {
               <span classList={{ "is-bad": !row().isHealthy }}>{row().state}</span>
               <Index each={row().remarks}>{(remark) => <small>{remark()}</small>}</Index>
             </td>
+            <td class="is-minor">{row().version}</td>
             <td class="is-short" classList={{ "is-bad": row().isFull }}>
               {row().disk}
               <Show when={row().isFull}>

@@ -1,4 +1,4 @@
-// Transfers a site to another team or person, and deletes it.
+// Transfers a site to another team or person. The section ends with the deletion of the site.
 
 import { createSignal } from "solid-js";
 import { sitePath } from "../../api/client";
@@ -19,37 +19,19 @@ import { language } from "../../text/language";
 import { Show } from "../../view/conditional";
 import { useClient } from "../../view/session";
 import { recordsText } from "../records/text";
+import { Deletion } from "./deletion";
 import type { SectionProps } from "./section";
 import { ownershipText as text } from "./text/access";
 
 export function Ownership(props: SectionProps) {
   const client = useClient();
-  const remove = async (): Promise<void> => {
-    await client.request("DELETE", sitePath(props.site.domain));
-    navigate(paths.home);
-  };
   return (
     <>
       <Show when={canTransfer(client, props.site)} fallback={<Card title={text.teams.title} hint={text.forTeamOwners} />}>
         <MoveToTeam {...props} />
         <HandOver {...props} />
       </Show>
-      <Card
-        destructive
-        title={text.delete.title}
-        hint={text.delete.hint}
-        actions={
-          <ConfirmButton
-            button={text.delete.title}
-            title={text.delete.confirmTitle(props.site.domain)}
-            confirm={text.delete.confirm}
-            typed={props.site.domain}
-            onConfirm={remove}
-          >
-            <p>{text.delete.warning}</p>
-          </ConfirmButton>
-        }
-      />
+      <Deletion domain={props.site.domain} />
     </>
   );
 }

@@ -9,12 +9,14 @@ import { appText } from "../../text/app";
 import { Show } from "../../view/conditional";
 import { useClient } from "../../view/session";
 import { Erasures } from "./erasures";
+import { createKeepsVisits, KeptVisits } from "./kept_visits";
 import { createDraft, type SectionProps, SwitchSetting } from "./section";
 import { privacyText as text } from "./text/privacy";
 import { sectionsText } from "./text/sections";
 
 export function Privacy(props: SectionProps) {
   const client = useClient();
+  const keepsVisits = createKeepsVisits(() => props.site);
   return (
     <>
       <Card title={text.collection} hint={text.collectionHint}>
@@ -22,9 +24,12 @@ export function Privacy(props: SectionProps) {
         <SwitchSetting {...props} name="obey_do_not_track" text={text.doNotTrack} />
         <SwitchSetting {...props} name="mask_urls" text={text.mask} />
       </Card>
-      <Card title={text.retention.title} hint={text.retention.current(props.site.archive_days)}>
+      <Card title={text.retention.title} hint={(keepsVisits() ? text.keptVisits : text.retention).current(props.site.archive_days)}>
+        <Show when={keepsVisits()}>
+          <KeptVisits {...props} />
+        </Show>
         <Show when={client.rights.canControl} fallback={<p class="muted">{sectionsText.forOwners}</p>}>
-          <Retention {...props} />
+          <Retention {...props} keepsVisits={keepsVisits()} />
         </Show>
       </Card>
       <Show when={client.rights.canControl}>
@@ -34,7 +39,7 @@ export function Privacy(props: SectionProps) {
   );
 }
 
-function Retention(props: SectionProps) {
+function Retention(props: SectionProps & { keepsVisits: boolean }) {
   const [draft, setDraft] = createDraft(() => String(props.site.archive_days || ""));
   const [isConfirming, setConfirming] = createSignal(false);
   const days = (): number => Number(draft());
@@ -64,7 +69,7 @@ function Retention(props: SectionProps) {
           onConfirm={save}
           onClose={() => setConfirming(false)}
         >
-          <p>{text.retention.warning}</p>
+          <p>{props.keepsVisits ? text.keptVisits.shorterWarning : text.retention.warning}</p>
         </Confirm>
       </Show>
     </>

@@ -141,10 +141,20 @@ export const ownershipText = localized(
     },
     delete: {
       title: "Delete site",
-      hint: "Permanently deletes the site with all its events, reports and settings.",
+      hint: "You can restore a deleted site for seven days. After that, all its events, reports and settings are erased.",
       confirmTitle: (domain: string) => `Delete ${domain}`,
+      confirm: "Delete",
+      warning:
+        "The site stops counting visits at once, its keys and shared links stop working, and its domain becomes available. For seven days, you can restore it on the page “All sites”. After that, its data is erased permanently.",
+      needsUpgrade:
+        "The site was not deleted, because the server cannot restore sites until its upgrade is complete. Ask your administrator, or delete the site permanently.",
+    },
+    deletePermanently: {
+      button: "Delete site permanently",
+      confirmTitle: (domain: string) => `Delete ${domain} permanently`,
       confirm: "Delete permanently",
-      warning: "This cannot be undone. Export the events first if you still need them.",
+      warning:
+        "All events, reports and settings are erased now, and the site cannot be restored. Export the events first if you still need them.",
     },
   },
   {
@@ -176,10 +186,20 @@ export const ownershipText = localized(
     },
     delete: {
       title: "Website löschen",
-      hint: "Löscht die Website mit allen Ereignissen, Berichten und Einstellungen dauerhaft.",
+      hint: "Eine gelöschte Website können Sie sieben Tage lang wiederherstellen. Danach werden alle Ereignisse, Berichte und Einstellungen dauerhaft gelöscht.",
       confirmTitle: (domain) => `${domain} löschen`,
+      confirm: "Löschen",
+      warning:
+        "Die Website zählt ab sofort keine Besuche mehr, ihre Schlüssel und geteilten Links funktionieren nicht mehr, und ihre Domain wird frei. Sieben Tage lang können Sie sie auf der Seite „Alle Websites“ wiederherstellen. Danach werden ihre Daten dauerhaft gelöscht.",
+      needsUpgrade:
+        "Die Website wurde nicht gelöscht, weil der Server Websites erst nach Abschluss seines Upgrades wiederherstellen kann. Wenden Sie sich an Ihren Administrator, oder löschen Sie die Website dauerhaft.",
+    },
+    deletePermanently: {
+      button: "Website dauerhaft löschen",
+      confirmTitle: (domain) => `${domain} dauerhaft löschen`,
       confirm: "Dauerhaft löschen",
-      warning: "Das lässt sich nicht rückgängig machen. Exportieren Sie zuerst die Ereignisse, wenn Sie sie noch brauchen.",
+      warning:
+        "Alle Ereignisse, Berichte und Einstellungen werden sofort gelöscht, und die Website lässt sich nicht wiederherstellen. Exportieren Sie zuerst die Ereignisse, wenn Sie sie noch brauchen.",
     },
   },
 );

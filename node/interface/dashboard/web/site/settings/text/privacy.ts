@@ -28,6 +28,17 @@ export const privacyText = localized(
       warning:
         "This cannot be undone. Older days keep their totals, but can no longer be filtered or exported, and the time zone becomes fixed.",
     },
+    keptVisits: {
+      current: (days: number) => `Individual events are kept for ${days} ${plural(days, "day", "days")}.`,
+      notice:
+        "Reports still contain older visits, because this limit was set when it applied only to events. It does not delete visits until an owner agrees.",
+      button: "Apply the limit to visits",
+      confirmTitle: (days: number) => `Delete visits older than ${days} ${plural(days, "day", "days")}`,
+      confirm: "Delete older visits",
+      warning:
+        "This cannot be undone. From now on, visits are deleted when they reach the limit. Older days keep their totals, but can no longer be filtered.",
+      shorterWarning: "This cannot be undone. Older events can no longer be exported. Reports keep their visits.",
+    },
     erasure: {
       title: "Erase a person",
       hint: "Removes all events of one person from this site, for example after a request under the GDPR.",
@@ -82,6 +93,18 @@ export const privacyText = localized(
       confirm: "Ältere Ereignisse löschen",
       warning:
         "Das lässt sich nicht rückgängig machen. Ältere Tage behalten ihre Summen, lassen sich aber nicht mehr filtern oder exportieren, und die Zeitzone steht dann fest.",
+    },
+    keptVisits: {
+      current: (days) => `Einzelne Ereignisse werden ${days} ${plural(days, "Tag", "Tage")} aufbewahrt.`,
+      notice:
+        "Die Berichte enthalten noch ältere Besuche, weil diese Frist festgelegt wurde, als sie nur für Ereignisse galt. Sie löscht Besuche erst, wenn ein Inhaber zustimmt.",
+      button: "Frist auf Besuche anwenden",
+      confirmTitle: (days) => `Besuche löschen, die älter als ${days} ${plural(days, "Tag", "Tage")} sind`,
+      confirm: "Ältere Besuche löschen",
+      warning:
+        "Das lässt sich nicht rückgängig machen. Besuche werden ab jetzt nach Ablauf der Frist gelöscht. Ältere Tage behalten ihre Summen, lassen sich aber nicht mehr filtern.",
+      shorterWarning:
+        "Das lässt sich nicht rückgängig machen. Ältere Ereignisse lassen sich nicht mehr exportieren. Die Berichte behalten ihre Besuche.",
     },
     erasure: {
       title: "Person löschen",
