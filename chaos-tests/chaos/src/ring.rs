@@ -13,8 +13,11 @@ mod network;
 mod probe;
 mod proxies;
 mod report;
+mod restore;
 mod round;
 pub mod sandbox;
+mod sql_check;
+mod verification;
 mod volume;
 
 pub use cluster::{TestRing, TestRingOptions};
@@ -26,6 +29,8 @@ pub use round::{ChaosRoundOptions, run};
 const HTTP_PORT: u16 = 8080;
 /// The gRPC port of every node.
 const GRPC_PORT: u16 = 7001;
+/// The Postgres port of every node.
+const POSTGRES_PORT: u16 = 5432;
 /// The peer port of every node.
 const PEER_PORT: u16 = 7000;
 /// The port of the proxy in front of the peer port, if there is one.

@@ -104,11 +104,15 @@ impl TestClient {
 
 fn body(batch: &WorkloadBatch) -> Value {
     let events = batch.events.iter().map(|event| {
+        let order = event.order();
         json!({
+            "order_id": order.as_ref().map(|order| &order.id),
+            "user_id": order.as_ref().map(|order| &order.user),
+            "revenue": order.as_ref().map(|order| json!({"amount": order.amount, "currency": "USD"})),
             "id": event.id.to_string(),
             "name": match event.name {
                 PlannedEventName::Pageview => "pageview",
-                PlannedEventName::Custom => "signup",
+                PlannedEventName::Custom => "purchase",
             },
             "url": batch.url(),
             "time": event.time.to_string(),

@@ -101,6 +101,28 @@ impl PlannedEvent {
     pub fn visitor_name(&self) -> String {
         format!("visitor-{}", self.visitor)
     }
+
+    /// Returns the order that the event states. Every custom event is the purchase of a visitor who has logged in.
+    #[must_use]
+    pub fn order(&self) -> Option<PlannedOrder> {
+        (self.name == PlannedEventName::Custom).then(|| PlannedOrder {
+            id: self.id.to_string(),
+            // Each user has two devices.
+            user: format!("user-{}", self.visitor / 2),
+            amount: self.visitor + 1,
+        })
+    }
+}
+
+/// The order of a planned event.
+#[derive(Clone, Debug)]
+pub struct PlannedOrder {
+    /// The order id.
+    pub id: String,
+    /// The buyer's user id.
+    pub user: String,
+    /// The amount in whole US dollars.
+    pub amount: u32,
 }
 
 /// The kinds of event in the plan. Both are interactive and both start visits.

@@ -5,10 +5,14 @@ use std::{collections::BTreeMap, time::Instant};
 use anyhow::ensure;
 use parking_lot::Mutex;
 use reqwest::Method;
+use ringtail_probe::SentEvents;
 use serde_json::Value;
 use tokio::time::sleep;
 
-use super::{TestRing, cluster::POLL_INTERVAL, history::ImportedHistory};
+use super::{
+    TestRing, cluster::POLL_INTERVAL, history::ImportedHistory, restore::start_from_backup,
+    sql_check,
+};
 use crate::run::CountReader;
 use ringtail_harness::{
     checkers::Violation,
@@ -32,7 +36,7 @@ pub(super) struct FinalCheck<'a> {
 }
 
 impl FinalCheck<'_> {
-    /// Compares every node with the clients' ledger and with the other nodes.
+    /// Compares every node with the clients' ledger and with the other nodes, and then a restored backup.
     pub(super) async fn run(&self) -> anyhow::Result<Vec<Violation>> {
         let mut violations = Vec::new();
         for member in self.ring.members.values() {
@@ -43,6 +47,11 @@ impl FinalCheck<'_> {
             }
         }
         violations.extend(self.replicas().await?);
+        let folder = tempfile::tempdir()?;
+        let restored = start_from_backup(self.ring, folder.path()).await?;
+        let found = self.node(&restored).await?.into_iter();
+        violations.extend(found.map(|violation| violation.on_node("restored backup")));
+        restored.kill().await?;
         Ok(violations)
     }
 
@@ -50,11 +59,17 @@ impl FinalCheck<'_> {
         let (http, reader) = (&node.http, self.reader);
         let checked = reader.check(http, self.sites, self.ledger).await?;
         let mut violations = checked.violations;
-        violations.extend(self.history.check(node, self.ring.token()).await?);
+        let (token, present) = (self.ring.token(), &checked.present);
+        violations.extend(sql_check::check(node, token, self.sites, self.ledger, present).await?);
+        violations.extend(self.history.check(node, token).await?);
         for (domain, (acknowledged, failed)) in self.probes {
             let site = probe_site(domain);
             let counted = reader.events(http, &site).await?;
-            if !(*acknowledged..=acknowledged + failed).contains(&counted) {
+            let sent = SentEvents {
+                acknowledged: *acknowledged,
+                unknown: *failed,
+            };
+            if !sent.check(counted).is_empty() {
                 violations.push(Violation::WrongProbeCount {
                     domain: domain.clone(),
                     acknowledged: *acknowledged,

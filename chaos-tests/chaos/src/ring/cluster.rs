@@ -12,7 +12,7 @@ use serde_json::Value;
 use tokio::sync::watch;
 
 use super::{
-    GRPC_PORT, HTTP_PORT, PEER_PORT, bucket::TestBucket, network::TestNetwork,
+    GRPC_PORT, HTTP_PORT, PEER_PORT, POSTGRES_PORT, bucket::TestBucket, network::TestNetwork,
     proxies::PeerProxies, sandbox::Sandbox, volume::NodeVolume,
 };
 use ringtail_harness::{
@@ -196,6 +196,7 @@ impl TestRing {
         for (flag, port) in [
             ("--http", HTTP_PORT),
             ("--grpc", GRPC_PORT),
+            ("--postgres", POSTGRES_PORT),
             ("--peer", PEER_PORT),
         ] {
             arguments.extend([flag.to_owned(), format!("{address}:{port}")]);

@@ -2,8 +2,10 @@
 
 mod bucket;
 mod clock;
+mod damaged_archive;
 mod damaged_log;
 mod disk;
+mod file_damage;
 mod freeze;
 mod greedy_tenant;
 mod kill;
@@ -95,6 +97,8 @@ pub enum FaultKind {
     ClockJump,
     /// A node is killed, and its newest log segment is deleted, truncated or has a flipped bit.
     DamagedLog,
+    /// The archive files of a running node are deleted, truncated or have a flipped bit.
+    DamagedArchive,
     /// A node joins, and another one is drained, stopped and removed.
     JoinAndDrain,
     /// All nodes are gracefully restarted, one after another.
@@ -117,7 +121,7 @@ pub enum FaultKind {
 
 impl FaultKind {
     /// All kinds of fault.
-    pub const ALL: [Self; 31] = [
+    pub const ALL: [Self; 32] = [
         Self::NoFault,
         Self::KillLeader,
         Self::KillLeaderLate,
@@ -140,6 +144,7 @@ impl FaultKind {
         Self::ClockSkew,
         Self::ClockJump,
         Self::DamagedLog,
+        Self::DamagedArchive,
         Self::JoinAndDrain,
         Self::RollingRestart,
         Self::LostData,
@@ -177,6 +182,7 @@ impl FaultKind {
             Self::ClockSkew => "clock-skew",
             Self::ClockJump => "clock-jump",
             Self::DamagedLog => "damaged-log",
+            Self::DamagedArchive => "damaged-archive",
             Self::JoinAndDrain => "join-and-drain",
             Self::RollingRestart => "rolling-restart",
             Self::LostData => "lost-data",
@@ -210,6 +216,9 @@ impl FaultKind {
             }
             Self::BucketRejects if sandbox != Sandbox::Loopback => {
                 Some("needs --loopback, where all nodes reach the same bucket")
+            }
+            Self::DamagedArchive if sandbox == Sandbox::Loopback => {
+                Some("needs namespaces, where each node archives to its own disk")
             }
             Self::ClockSkew | Self::ClockJump if FAKETIME.find().is_none() => {
                 Some("needs libfaketime; on Debian: apt-get install libfaketime")
@@ -275,6 +284,7 @@ impl FaultKind {
             }
             Self::ClockJump => Box::new(clock::ClockJump::new(coin_flip)),
             Self::DamagedLog => Box::new(damaged_log::DamagedLog::new(victim, random)),
+            Self::DamagedArchive => Box::new(damaged_archive::DamagedArchive::new(victim, random)),
             Self::JoinAndDrain => Box::new(membership::JoinAndDrain::new(victim)),
             Self::RollingRestart => Box::new(membership::RollingRestart),
             Self::LostData => Box::new(membership::LostData::new(victim, coin_flip)),

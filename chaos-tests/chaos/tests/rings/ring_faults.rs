@@ -117,9 +117,9 @@ fn completely_full_disks_stop_no_node() {
 
 #[test]
 #[ignore = "slow: runs a ring under faults for a minute or more"]
-fn ring_survives_a_damaged_log_and_a_jump_of_all_clocks() {
+fn ring_survives_damaged_files_and_a_jump_of_all_clocks() {
     ringtail_testkit::require(ringtail_testkit::tools::FAKETIME);
-    let faults = ["damaged-log", "clock-jump"];
+    let faults = ["damaged-log", "damaged-archive", "clock-jump"];
     assert_injected(&run_chaos(&[], &faults), &faults);
 }
 

@@ -94,18 +94,24 @@ fn send(
 }
 
 fn event(batch: &WorkloadBatch, event: &PlannedEvent) -> Event {
-    Event {
+    let mut sent = Event {
         id: event.id.as_bytes().to_vec(),
         name: match event.name {
             PlannedEventName::Pageview => "pageview".to_owned(),
-            PlannedEventName::Custom => "signup".to_owned(),
+            PlannedEventName::Custom => "purchase".to_owned(),
         },
         url: batch.url(),
         time_unix_ms: event.time.as_millisecond(),
         visitor: event.visitor_name(),
         user_agent: USER_AGENT.to_owned(),
         ..Event::default()
+    };
+    if let Some(order) = event.order() {
+        (sent.order_id, sent.user_id) = (order.id, order.user);
+        let revenue = sent.revenue.get_or_insert_default();
+        (revenue.amount, revenue.currency) = (order.amount.to_string(), "USD".to_owned());
     }
+    sent
 }
 
 /// Collects the outcomes of single events. A batch stays unknown in the ledger until all its events have one.
