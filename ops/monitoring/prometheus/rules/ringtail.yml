@@ -200,13 +200,23 @@ groups:
         labels: {severity: ticket, stage: archive}
         annotations:
           summary: "archiving on {{ $labels.instance }} has been failing for 30 minutes, so its log is growing"
-      # Raise the two-day threshold if you back up less often. The metric resets when a node restarts, so the rule looks
-      # back eight days.
-      - alert: RingtailBackupIsOld
-        expr: time() - max(max_over_time(ringtail_backup_finished_unix_seconds[8d])) > 2 * 24 * 3600
+      # Every node reports the ring's last good backup, or 0. A ring below feature level 8 records none, so the rule also
+      # accepts a backup that a node has finished. The delay allows time to set up a new ring.
+      - alert: RingtailBackupIsMissing
+        expr: max(ringtail_backup_last_good_unix_seconds) == 0 unless max(max_over_time(ringtail_backup_finished_unix_seconds[8d]))
+        for: 24h
         labels: {severity: ticket, stage: archive}
         annotations:
-          summary: "the last backup finished {{ $value | humanizeDuration }} ago"
+          summary: "the ring has had no good backup for a day"
+      # Raise the two-day threshold if you back up less often. Below feature level 8, only the first metric has a time.
+      # It resets when a node restarts, so the rule looks back eight days.
+      - alert: RingtailBackupIsOld
+        expr: >-
+          time() - max(max_over_time(ringtail_backup_finished_unix_seconds[8d]) or ringtail_backup_last_good_unix_seconds > 0)
+          > 2 * 24 * 3600
+        labels: {severity: ticket, stage: archive}
+        annotations:
+          summary: "the last good backup is {{ $value | humanizeDuration }} old"
       - alert: RingtailBackupFailed
         expr: >-
           increase(ringtail_backup_failures_total[1h]) > 0
@@ -290,6 +300,13 @@ groups:
         labels: {severity: ticket, stage: replicate}
         annotations:
           summary: "{{ $value }} groups have been under-replicated for ten minutes"
+      # Each node reports its own replicas. The delay allows time for the automatic repair.
+      - alert: RingtailReplicasUnhealthy
+        expr: ringtail_replicate_replicas_healthy == 0
+        for: 10m
+        labels: {severity: ticket, stage: replicate}
+        annotations:
+          summary: "the replicas on {{ $labels.instance }} have been damaged, incomplete or unreachable for ten minutes"
       # The lag is reported by the leader of each group.
       - alert: RingtailReplicaLags
         expr: ringtail_replicate_lag_entries > 1000

@@ -57,7 +57,7 @@ tests:
         alertname: RingtailBackupIsOld
         exp_alerts:
           - exp_labels: {severity: ticket, stage: archive}
-            exp_annotations: {summary: "the last backup finished 2d 23h 0m 0s ago"}
+            exp_annotations: {summary: "the last good backup is 2d 23h 0m 0s old"}
       - eval_time: 29h
         alertname: RingtailBackupFailed
         exp_alerts:
@@ -65,6 +65,59 @@ tests:
             exp_annotations: {summary: "a backup coordinated by b has failed"}
       - eval_time: 40h
         alertname: RingtailBackupFailed
+        exp_alerts: []
+
+  - name: archive, a ring without a backup raises one alert after a day, until any node reports one
+    interval: 5m
+    input_series:
+      - series: 'ringtail_backup_last_good_unix_seconds{instance="a"}'
+        values: 0x600 180000x30
+      - series: 'ringtail_backup_last_good_unix_seconds{instance="b"}'
+        values: 0x630
+    alert_rule_test:
+      - eval_time: 23h
+        alertname: RingtailBackupIsMissing
+        exp_alerts: []
+      - eval_time: 25h
+        alertname: RingtailBackupIsMissing
+        exp_alerts:
+          - exp_labels: {severity: ticket, stage: archive}
+            exp_annotations: {summary: "the ring has had no good backup for a day"}
+      - eval_time: 49h
+        alertname: RingtailBackupIsOld
+        exp_alerts: []
+      - eval_time: 51h
+        alertname: RingtailBackupIsMissing
+        exp_alerts: []
+
+  - name: archive, a backup below feature level 8 is not reported as missing
+    interval: 5m
+    input_series:
+      - series: 'ringtail_backup_last_good_unix_seconds{instance="a"}'
+        values: 0x320
+      - series: 'ringtail_backup_finished_unix_seconds{instance="a"}'
+        values: _x12 3600x12
+    alert_rule_test:
+      - eval_time: 26h
+        alertname: RingtailBackupIsMissing
+        exp_alerts: []
+
+  - name: archive, the recorded backup grows old although no running node has made one
+    interval: 5m
+    input_series:
+      - series: 'ringtail_backup_last_good_unix_seconds{instance="a"}'
+        values: 3600x620
+    alert_rule_test:
+      - eval_time: 48h
+        alertname: RingtailBackupIsOld
+        exp_alerts: []
+      - eval_time: 50h
+        alertname: RingtailBackupIsOld
+        exp_alerts:
+          - exp_labels: {severity: ticket, stage: archive}
+            exp_annotations: {summary: "the last good backup is 2d 1h 0m 0s old"}
+      - eval_time: 50h
+        alertname: RingtailBackupIsMissing
         exp_alerts: []
 
   - name: archive, a slow erasure raises one alert for the whole ring

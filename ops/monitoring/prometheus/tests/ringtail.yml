@@ -426,6 +426,28 @@ tests:
           - exp_labels: {severity: ticket, stage: replicate}
             exp_annotations: {summary: "17 groups have been under-replicated for ten minutes"}
 
+  - name: ring, replicas that stay unhealthy alert, and those that are repaired in time do not
+    interval: 1m
+    input_series:
+      - series: 'ringtail_replicate_replicas_healthy{instance="damaged"}'
+        values: 1 1 0x14 1x5
+      - series: 'ringtail_replicate_replicas_healthy{instance="repaired"}'
+        values: 1 0x7 1 0x7 1x4
+      - series: 'ringtail_replicate_replicas_healthy{instance="intact"}'
+        values: 1x22
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: RingtailReplicasUnhealthy
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: RingtailReplicasUnhealthy
+        exp_alerts:
+          - exp_labels: {severity: ticket, stage: replicate, instance: damaged}
+            exp_annotations: {summary: "the replicas on damaged have been damaged, incomplete or unreachable for ten minutes"}
+      - eval_time: 18m
+        alertname: RingtailReplicasUnhealthy
+        exp_alerts: []
+
   - name: ring, a persistent lag alerts, and a replica that catches up does not
     interval: 1m
     input_series:
