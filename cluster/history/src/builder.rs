@@ -151,11 +151,13 @@ impl GenerationBuilder {
         }
     }
 
-    /// Fails if the site's oldest events have been removed from the archive.
+    /// Fails if the site's oldest events have been removed from the archive, or if a file of it was given up.
     fn check_history_complete(&self, group: GroupId, site: SiteId) -> Result<(), HistoryError> {
         let progress = self.partitions.archive_manifest(group)?.removal_progress;
-        let retention = progress.get(&(site, Removal::RETENTION));
-        if retention.is_some_and(|retention| retention.has_taken) {
+        let mut gaps = Removal::GAPS
+            .iter()
+            .filter_map(|id| progress.get(&(site, *id)));
+        if gaps.any(|gap| gap.has_taken) {
             Err(HistoryError::HistoryTruncated { site })
         } else {
             Ok(())

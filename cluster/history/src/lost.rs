@@ -39,33 +39,17 @@ impl Archiver {
         let Some(term) = self.partitions.archive_state(group)?.leading_term else {
             return Ok(false);
         };
-        let recorded = self.partitions.archive_manifest(group)?.removal_progress;
-        let truncation = |site: &SiteId| {
-            let recorded = recorded.get(&(*site, Removal::RETENTION));
-            let truncation = CarriedRemoval {
-                site: site.0,
-                removal: Removal::RETENTION,
-                has_taken: true,
-                ..recorded.copied().unwrap_or_default()
-            };
-            let removal = Removal::ACCEPTED_LOSS;
-            [
-                truncation,
-                CarriedRemoval {
-                    removal,
-                    ..truncation
-                },
-            ]
+        let loss = |site: &SiteId| CarriedRemoval {
+            site: site.0,
+            removal: Removal::ACCEPTED_LOSS,
+            has_taken: true,
+            ..CarriedRemoval::default()
         };
         // Visits are derived from the store, so the leader writes them again.
         let is_visits = object.table() == ArchiveTable::Visits;
         let change = ProposedChange {
             removed: vec![object.path.clone()],
-            progress: sites
-                .iter()
-                .filter(|_| !is_visits)
-                .flat_map(truncation)
-                .collect(),
+            progress: sites.iter().filter(|_| !is_visits).map(loss).collect(),
             visits_index: is_visits.then_some(0),
             ..ProposedChange::default()
         };

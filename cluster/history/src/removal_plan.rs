@@ -117,8 +117,7 @@ impl RemovalPlan {
         });
         let finished = manifest.removal_progress.iter().filter(|(name, progress)| {
             // The fact that a site's history is truncated must outlast the removal.
-            let is_permanent = [Removal::RETENTION, Removal::ACCEPTED_LOSS].contains(&name.1)
-                && progress.has_taken;
+            let is_permanent = Removal::GAPS.contains(&name.1) && progress.has_taken;
             !requested.contains(*name) && !is_permanent
         });
         let finished = finished.map(|(_, progress)| CarriedRemoval {

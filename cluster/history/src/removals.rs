@@ -50,11 +50,13 @@ pub enum RemovedRows {
 }
 
 impl Removal {
-    /// The id of the removal that enforces a retention which keeps visits. If it has removed rows of a site, or if the
-    /// loss of an object was accepted, that is recorded, and no generation can be built while the record exists.
+    /// The id of the removal that enforces a retention which keeps visits. If it has removed rows of a site, that is
+    /// recorded, and no generation can be built until the days of those rows have expired.
     pub const RETENTION: u64 = 0;
-    /// The id of a record that makes the one of [`Self::RETENTION`] permanent, because an object was given up.
+    /// The id of the record that an object with rows of a site was given up. No generation can be built afterwards.
     pub const ACCEPTED_LOSS: u64 = u64::MAX - 1;
+    /// The ids of the records which mean that the archive lacks events that the reports count.
+    pub const GAPS: [u64; 2] = [Self::RETENTION, Self::ACCEPTED_LOSS];
     /// The id of the removal of expired rows. Their totals are in the log, so generations can be built without them.
     pub const EXPIRY: u64 = u64::MAX;
 

@@ -6,7 +6,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{TestRing, cluster::POLL_INTERVAL};
 
-/// Repeats `ringtail verify` until it finds nothing, which is so once all damage has been repaired.
+/// Repeats `ringtail verify` until it finds nothing, which happens once all damage has been repaired.
 pub(super) async fn wait_until_verified(ring: &TestRing) -> anyhow::Result<()> {
     let first = ring.slots().first().copied().context("a ring has nodes")?;
     let started = Instant::now();

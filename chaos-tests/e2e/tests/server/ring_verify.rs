@@ -204,8 +204,8 @@ async fn lost_archive_files_are_fetched_from_a_backup_or_given_up() {
     let from_backup = repair(&["--from", &backups]);
     assert_eq!(from_backup, (AT_RISK, "lost restored".to_owned()));
     assert_eq!(fs::read(&backed_up).unwrap(), intact);
+    // The restored file is listed as such until the archiver has noticed it.
     let (code, outcomes) = repair(&["--accept-loss"]);
-    // The restored file is listed until the archiver has noticed it.
     assert_eq!(
         (code, outcomes.trim_end_matches(" restored")),
         (Some(0), "given_up")
@@ -226,4 +226,23 @@ async fn lost_archive_files_are_fetched_from_a_backup_or_given_up() {
     .await;
     wait_until_verified(&node, &token).await;
     assert_command_fails(&node, &["reprocess", "--site", SITE], "a lost file");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn file_is_not_given_up_while_the_scheduled_backups_have_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let to = url(folder.path());
+    let (node, token) = node_with_site(WITHOUT_SCRUB).await;
+    let file = archive_view(&node, 1).await;
+    cli(&node, &["backup", "--to", &to]);
+    archive_view(&node, 2).await;
+    let environment = [WITHOUT_SCRUB, &[("RINGTAIL_BACKUP_TO", &to)]].concat();
+    let node = TestNode::start_with(node.terminate().await, &[], &environment);
+    let intact = fs::read(&file).unwrap();
+    fs::remove_file(&file).unwrap();
+    assert_eq!(run(&node, &token, &["verify"]).0, AT_RISK);
+    wait_for_finding(&node, &token, "archive_lost").await;
+    let repaired = cli(&node, &["archive", "repair", "--accept-loss"]);
+    assert_eq!(repaired["files"][0]["outcome"], "restored", "{repaired}");
+    assert_eq!(fs::read(&file).unwrap(), intact);
 }

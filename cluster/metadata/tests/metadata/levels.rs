@@ -52,7 +52,7 @@ fn features() -> Vec<String> {
     features
 }
 
-/// Returns the commands with their positions, which the log stores. Serde names them when it rejects another one.
+/// Returns the commands with their positions, which the log stores. Serde lists them in its error for an unknown one.
 fn commands() -> Vec<String> {
     let rejected = MetadataCommand::deserialize(StrDeserializer::<Error>::new("?"));
     let message = rejected.unwrap_err().to_string();
@@ -110,7 +110,11 @@ fn every_stored_format_belongs_to_a_level_and_released_levels_do_not_change() {
     let mut unreleased = BTreeSet::from_iter(formats);
     for (level, hash) in RELEASED {
         let list = fs::read_to_string(list_path(level)).unwrap();
-        assert_eq!(short_hash(list.as_bytes()), hash, "level {level} is closed");
+        assert_eq!(
+            short_hash(list.as_bytes()),
+            hash,
+            "the list of level {level} must not change"
+        );
         for format in list.lines() {
             let exists = unreleased.remove(format);
             assert!(exists, "level {level} stores `{format}`, which has changed");

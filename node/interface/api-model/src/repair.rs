@@ -44,7 +44,7 @@ pub struct ArchiveRepair {
     /// The URL of the backups from which the files are fetched. The nodes use their own credentials.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
-    /// Gives up the files that `from`, or else the setting `backup_to`, does not supply. Reports keep their events, but
+    /// Gives up the files that neither `from` nor the scheduled backups supply. Reports keep their events, but
     /// SQL and exports lack them, and their sites can no longer be reprocessed or erase people. This
     /// cannot be undone.
     pub accept_loss: bool,

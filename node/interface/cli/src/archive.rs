@@ -34,7 +34,7 @@ enum Command {
         /// The location of the backups. The nodes use their own credentials.
         #[arg(long, value_name = "URL")]
         from: Option<String>,
-        /// Give up the objects that `--from`, or else the setting `backup_to`, does not supply. Their sites can no longer be reprocessed or erase people.
+        /// Give up the objects that neither `--from` nor the scheduled backups supply. Their sites can no longer be reprocessed or erase people.
         #[arg(long)]
         accept_loss: bool,
     },

@@ -45,6 +45,12 @@ impl RingFault for DamagedArchive {
     }
 
     async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
-        wait_until_verified(ring).await
+        wait_until_verified(ring).await?;
+        // This check is independent of the verification, which could have overlooked the damage.
+        let victim = ring.node(pick(&ring.slots(), self.number)?)?;
+        victim
+            .command_json_as(ring.token(), &["archive", "verify"])
+            .await
+            .map(drop)
     }
 }

@@ -1,12 +1,12 @@
 //! The ways in which a disk damages a file.
 
-use std::{fs, path::Path};
+use std::{fs, io::Write as _, path::Path};
 
 use anyhow::Context as _;
 use rand::Rng as _;
 use rand_chacha::ChaCha8Rng;
 
-/// The damage to a file. Its place is a share of the file's length.
+/// The damage to a file. A position is a fraction of the file's length.
 #[derive(Clone, Copy)]
 pub(super) enum FileDamage {
     Deleted,
@@ -34,6 +34,8 @@ impl FileDamage {
                 *byte.context("the file is empty")? ^= 4;
             }
         }
-        Ok(fs::write(file, content)?)
+        // A file that the node has deleted in the meantime must not be created again.
+        let mut existing = fs::File::options().write(true).truncate(true).open(file)?;
+        Ok(existing.write_all(&content)?)
     }
 }

@@ -27,10 +27,6 @@ impl RetentionJob {
     pub(super) async fn end_truncation(&self, site: &Site) -> Result<(), ApiError> {
         let group = self.partitions.slots().group_of(site.id);
         let progress = self.partitions.archive_manifest(group)?.removal_progress;
-        // A lost file usually holds a part of a day, which the comparison below would not notice.
-        if progress.contains_key(&(site.id, Removal::ACCEPTED_LOSS)) {
-            return Ok(());
-        }
         let state = self.partitions.archive_state(group)?;
         let truncation = progress.get(&(site.id, Removal::RETENTION));
         // After a restore from the mirror, the archive also lacks the site's settings and earlier totals.

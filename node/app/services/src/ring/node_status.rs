@@ -114,14 +114,15 @@ impl NodeStatusService {
         let Ok(manifest) = self.partitions.archive_manifest(group) else {
             return Vec::new();
         };
-        let has_expired_events = |site: &u64| {
-            let retention = manifest
-                .removal_progress
-                .get(&(SiteId(*site), Removal::RETENTION));
-            retention.is_some_and(|retention| retention.has_taken)
+        let lacks_events = |site: &u64| {
+            let record = |id| manifest.removal_progress.get(&(SiteId(*site), id));
+            Removal::GAPS
+                .into_iter()
+                .filter_map(record)
+                .any(|gap| gap.has_taken)
         };
         let sites = request.sites.iter().take(SITES_MAX).copied();
-        sites.filter(has_expired_events).collect()
+        sites.filter(lacks_events).collect()
     }
 
     fn generations(

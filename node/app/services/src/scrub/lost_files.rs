@@ -1,7 +1,7 @@
 //! The repair of archive files of which the ring has no intact copy. Each group's leader handles its own files, and the
 //! other replicas copy them from it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ringtail_api_model::{ArchiveRepair, ArchiveRepairDocument, LostFileDocument, LostFileOutcome};
 use ringtail_archive::{ArchiveError, BackupPart, BackupStore, BuiltObject, StoreLocation};
@@ -24,19 +24,15 @@ impl ScrubService {
         repair: ArchiveRepair,
     ) -> Result<ArchiveRepairDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
-        let mut from = repair.from;
         if repair.accept_loss {
-            // A node from before this feature treats every truncation as temporary.
+            // A node from before this feature would delete the record of the loss.
             self.deps
                 .metadata
                 .view()
                 .check_feature(Feature::KeptVisits)?;
-            // A file is not given up while the scheduled backups have it.
-            let schedule = self.deps.backup_schedule.as_ref();
-            from = from.or_else(|| Some(schedule?.to.clone()));
         }
         let request = RepairArchiveRequest {
-            backups: from.unwrap_or_default(),
+            backups: repair.from.unwrap_or_default(),
             accepts_loss: repair.accept_loss,
         };
         backup_location(&request)?;
@@ -56,23 +52,37 @@ impl ScrubService {
                     .0,
             );
         }
-        let mut files = Vec::new();
-        for node in leaders {
-            files.extend(self.repair_archive_at(node, &request).await?);
+        let mut files = BTreeMap::new();
+        let mut requests = vec![request];
+        if repair.accept_loss {
+            tracing::warn!(by = caller.name(), "archive: the loss of files is accepted");
+            // A file is not given up while the scheduled backups have it.
+            requests.splice(..0, self.request_to_scheduled_backups().await?);
         }
-        if request.accepts_loss {
-            let given_up = files
-                .iter()
-                .filter(|it| it.outcome == LostFileOutcome::GivenUp);
-            for file in given_up {
-                tracing::warn!(
-                    path = file.object.path,
-                    by = caller.name(),
-                    "archive: gave up a lost file"
-                );
+        for request in &requests {
+            for node in &leaders {
+                for file in self.repair_archive_at(*node, request).await? {
+                    files.insert(file.object.path.clone(), file);
+                }
             }
         }
+        let files = files.into_values().collect();
         Ok(ArchiveRepairDocument { files })
+    }
+
+    /// Returns the request that fetches files from the scheduled backups, or `None` if there are none.
+    async fn request_to_scheduled_backups(&self) -> Result<Option<RepairArchiveRequest>, ApiError> {
+        let Some(schedule) = &self.deps.backup_schedule else {
+            return Ok(None);
+        };
+        match BackupStore::open(crate::backups::parse_location(&schedule.to)?).await {
+            Ok(_) => Ok(Some(RepairArchiveRequest {
+                backups: schedule.to.clone(),
+                accepts_loss: false,
+            })),
+            Err(ArchiveError::NoBackups { .. }) => Ok(None),
+            Err(error) => Err(error.into()),
+        }
     }
 
     async fn repair_archive_at(
@@ -122,7 +132,7 @@ impl ScrubService {
                     .copied()
                     .filter(|it| range.contains(it))
                     .collect();
-                let outcome = if self.restore(&object, backups.as_ref()).await? {
+                let outcome = if self.ensure_intact(&object, backups.as_ref()).await? {
                     LostFileOutcome::Restored
                 } else if request.accepts_loss
                     && archiver
@@ -130,6 +140,7 @@ impl ScrubService {
                         .await
                         .map_err(ApiError::internal)?
                 {
+                    tracing::warn!(%group, path = ?object.path, "archive: gave up a lost file");
                     LostFileOutcome::GivenUp
                 } else {
                     LostFileOutcome::Lost
@@ -145,7 +156,7 @@ impl ScrubService {
     }
 
     /// Copies a file from the backups unless it is intact. Returns false if there is no intact copy.
-    async fn restore(
+    async fn ensure_intact(
         &self,
         object: &ArchiveObject,
         backups: Option<&BackupStore>,
