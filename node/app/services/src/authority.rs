@@ -14,7 +14,7 @@ use ringtail_proto::{
     },
 };
 use ringtail_runtime::spawn_blocking;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Request, Response, Status};
 
 use crate::{
@@ -23,6 +23,8 @@ use crate::{
 
 /// The time limit for one step on one node, including retries.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time that nodes have to respond before a rotation begins.
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Rotates the ring's certificate authority.
@@ -45,9 +47,7 @@ impl AuthorityService {
     pub async fn rotate(&self, caller: &ApiCaller) -> Result<AuthorityDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         // No node can join until a rotation ends, so do not begin one that cannot.
-        for (node, response) in self.poller.poll().await.nodes {
-            response.map_err(|reason| interrupted(node, &reason))?;
-        }
+        self.wait_for_all_nodes().await?;
         let next = |rotation: &mut AuthorityRotation| rotation.number += 1;
         let rotation = self
             .metadata
@@ -86,6 +86,21 @@ impl AuthorityService {
             fingerprint: hex::encode(authority.fingerprint()),
             nodes: node_ids(&members),
         })
+    }
+
+    /// Fails unless all nodes respond. A rotation that has just ended has closed the connections, so this retries.
+    async fn wait_for_all_nodes(&self) -> Result<(), ApiError> {
+        let deadline = Instant::now() + RECONNECT_TIMEOUT;
+        loop {
+            let mut nodes = self.poller.poll().await.nodes.into_iter();
+            match nodes.find_map(|(node, response)| Some((node, response.err()?))) {
+                None => return Ok(()),
+                Some((node, reason)) if Instant::now() >= deadline => {
+                    return Err(interrupted(node, &reason));
+                }
+                Some(_) => sleep(RETRY_DELAY).await,
+            }
+        }
     }
 
     async fn members(&self) -> Result<Vec<NodeId>, ApiError> {
