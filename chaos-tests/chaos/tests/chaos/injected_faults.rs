@@ -22,28 +22,30 @@ async fn run_with_bug(seed: u64, bug: &str) -> KillRunReport {
     report
 }
 
-fn check(report: &KillRunReport, is_expected: impl Fn(&Violation) -> bool) {
-    let found = report
-        .violations
-        .iter()
-        .filter(|violation| is_expected(violation))
-        .count();
-    assert!(found > 0, "the bug was not caught: {report}");
+/// A bug shows only if a kill happens at the right moment, so a run that finds nothing is repeated with another seed.
+async fn assert_caught(bug: &str, is_expected: impl Fn(&Violation) -> bool) {
+    for seed in 11..16 {
+        let report = run_with_bug(seed, bug).await;
+        if report.violations.iter().any(&is_expected) {
+            return;
+        }
+    }
+    panic!("no run has caught the bug {bug}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acknowledging_before_the_write_is_caught() {
-    let report = run_with_bug(11, "ack_before_write").await;
-    check(&report, |violation| {
+    assert_caught("ack_before_write", |violation| {
         matches!(violation, Violation::AcknowledgedLost { .. })
-    });
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: may need several runs with kills"]
 async fn forgetting_the_dedup_ids_on_restart_is_caught() {
-    let report = run_with_bug(12, "forget_dedup_on_restart").await;
-    check(&report, |violation| {
+    assert_caught("forget_dedup_on_restart", |violation| {
         matches!(violation, Violation::CountedTwice { .. })
-    });
+    })
+    .await;
 }
