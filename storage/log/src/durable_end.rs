@@ -4,9 +4,8 @@
 //! ```text
 //! 0 segment   4 synced bytes of the segment   12 crc32c of the 12 bytes before
 //! ```
-//! The file is overwritten after each sync of the log and before the acknowledgement, so it is never ahead. It is
-//! itself synced only when a segment begins. After a power loss it can therefore be behind, within that segment. It is
-//! also behind after an older binary has run, because those ignore it.
+//! The file is overwritten and synced after each sync of the log and before the acknowledgement. It is therefore never
+//! ahead, and covers every acknowledged record. It is behind after an older binary has run, because those ignore it.
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -84,16 +83,11 @@ impl EndFile {
         Ok(Self { file, path })
     }
 
-    /// Records an end that is already durable.
+    /// Records an end that is already durable, and syncs the file.
     pub(crate) fn record(&self, end: LogEnd) -> Result<(), LogError> {
         let content = end.encode();
         let written = self.file.write_all_at(&mut [IoSlice::new(&content)], 0);
-        self.check("write", written)
-    }
-
-    /// Like [`Self::record`], and syncs the file.
-    pub(crate) fn record_durably(&self, end: LogEnd) -> Result<(), LogError> {
-        self.record(end)?;
+        self.check("write", written)?;
         self.check("sync", self.file.sync_data())
     }
 

@@ -56,7 +56,7 @@ pub fn replace_log(
         };
         retired.map_err(|error| LogError::io("retire", &path, error))?;
     }
-    EndFile::open(disk, directory)?.record_durably(new.durable_end())?;
+    EndFile::open(disk, directory)?.record(new.durable_end())?;
     for directory in [&kept, directory] {
         let synced = disk.sync_directory(directory);
         synced.map_err(|error| LogError::io("sync", directory, error))?;

@@ -219,7 +219,7 @@ fn open_shared(
         .map_or(SegmentId(1), |(last, _)| last.next());
     let end = EndFile::open(disk.as_ref(), directory)?;
     let active = ActiveSegment::create(disk.as_ref(), directory, next, &recovered.heads)?;
-    end.record_durably(active.durable_end())?;
+    end.record(active.durable_end())?;
     let info = SegmentInfo {
         file: active.file.clone(),
         bytes: active.bytes,

@@ -202,7 +202,7 @@ impl LogWriter {
             let shared = &writer.shared;
             ActiveSegment::create(shared.disk.as_ref(), &shared.directory, next, &writer.heads)
         })?;
-        self.end.record_durably(active.durable_end())?;
+        self.end.record(active.durable_end())?;
         let mut segments = self.shared.segments.lock();
         if let Some(info) = segments.get_mut(&self.active.id) {
             info.bytes = self.active.bytes;

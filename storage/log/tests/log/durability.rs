@@ -80,8 +80,8 @@ fn one_sync_serves_many_pending_appends() {
     for done in &waiting {
         done.recv().unwrap().unwrap();
     }
-    let syncs = disk.syncs() - before;
-    assert!(syncs < 200, "{syncs} syncs for 200 appends");
+    let commits = (disk.syncs() - before) / SYNCS_PER_COMMIT;
+    assert!(commits < 200, "{commits} commits for 200 appends");
 }
 
 #[test]

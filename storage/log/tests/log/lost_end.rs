@@ -8,13 +8,13 @@ use ringtail_proto::GroupId;
 
 use crate::support::*;
 
-/// Returns the files of a running log with the entries `0..entries`, as a killed process leaves them.
-fn killed_disk(entries: u64) -> FaultDisk {
+/// Returns the files of a running log with the entries `0..entries`, as a power loss leaves them.
+fn crashed_disk(entries: u64) -> FaultDisk {
     let disk = FaultDisk::new();
     let (log, _) = open(&disk);
     append_range(&group(&log, 1), 0..entries);
     wait_for_writer(&log);
-    disk.copy()
+    disk.lose_power_and_everything_unsynced()
 }
 
 fn newest_segment(disk: &FaultDisk) -> PathBuf {
@@ -45,7 +45,7 @@ fn loss_of_any_number_of_newest_segments_is_rejected_even_after_a_power_loss() {
 
 #[test]
 fn truncation_at_any_byte_and_any_flip_in_the_last_record_are_rejected() {
-    let disk = killed_disk(3);
+    let disk = crashed_disk(3);
     let path = newest_segment(&disk);
     let whole = disk.read(&path).unwrap();
     for cut in 0..whole.len() {
@@ -61,9 +61,9 @@ fn truncation_at_any_byte_and_any_flip_in_the_last_record_are_rejected() {
 
 #[test]
 fn intact_log_opens_if_its_end_file_is_damaged_missing_or_behind() {
-    let (disk, path) = (killed_disk(60), Path::new(DIRECTORY).join("end"));
+    let (disk, path) = (crashed_disk(60), Path::new(DIRECTORY).join("end"));
     let whole = disk.read(&path).unwrap();
-    let mut variants = vec![Vec::new(), killed_disk(3).read(&path).unwrap()];
+    let mut variants = vec![Vec::new(), crashed_disk(3).read(&path).unwrap()];
     for byte in 0..whole.len() {
         variants.push(whole.clone());
         variants.last_mut().unwrap()[byte] ^= 0x40;
@@ -85,7 +85,7 @@ fn replaced_log_has_only_its_promises_and_an_interrupted_replacement_stays_damag
     };
     let promised = BTreeMap::from([(GroupId(1), promises)]);
     for keeps_purged in [false, true] {
-        let disk = killed_disk(60);
+        let disk = crashed_disk(60);
         disk.remove(&newest_segment(&disk)).unwrap();
         let old = segments(&disk);
         let replace = |options| replace_log(&disk, Path::new(DIRECTORY), &options, &promised);

@@ -143,11 +143,14 @@ pub(crate) fn wait_for_writer(log: &Arc<SegmentLog>) {
     }
 }
 
+/// A commit syncs its segment and the file `end`.
+pub(crate) const SYNCS_PER_COMMIT: u64 = 2;
+
 /// Makes a request that has no callback and waits until it is durable, so that it gets its own batch.
 pub(crate) fn durably(disk: &FaultDisk, request: impl FnOnce() -> Result<(), LogError>) {
     let before = disk.syncs();
     request().unwrap();
-    while disk.syncs() == before {
+    while disk.syncs() < before + SYNCS_PER_COMMIT {
         std::thread::yield_now();
     }
 }
