@@ -132,5 +132,7 @@ features! {
         LastBackup,
         /// The rotation of the ring's certificate authority.
         AuthorityRotation,
+        /// The correction of a group's time after a wrong clock has moved it into the future.
+        TimeReset,
     }
 }

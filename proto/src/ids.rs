@@ -106,6 +106,12 @@ impl UnixMillis {
     /// The length of a UTC day in milliseconds.
     pub const DAY: i64 = 24 * 3_600_000;
 
+    /// Returns true if this time is more than 15 minutes after `other`, which ordinary clock skew does not explain.
+    #[must_use]
+    pub const fn is_far_ahead_of(self, other: Self) -> bool {
+        self.0.saturating_sub(other.0) > 15 * 60_000
+    }
+
     /// Returns the number of whole UTC days since the Unix epoch.
     #[must_use]
     pub const fn utc_day(self) -> i64 {

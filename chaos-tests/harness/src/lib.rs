@@ -7,6 +7,7 @@
 pub mod checkers;
 pub mod client;
 pub mod data_files;
+pub mod file_damage;
 pub mod process;
 pub mod report_queries;
 pub mod ring_client;

@@ -8,19 +8,20 @@ use std::{
 };
 
 use ringtail_metadata::METADATA_GROUP;
-use ringtail_partition::SiteHashes;
+use ringtail_partition::{Partitions, SiteHashes};
 use ringtail_proto::{GroupId, NodeId, SiteId};
 use ringtail_router::Durability;
 use tokio::time::{Instant, sleep};
 
 use super::{
+    restore::back_up_and_restore,
     ring::{RunningSimNode, SimRing},
     site_view::SimSiteView,
     visitors::SimClients,
 };
 use ringtail_harness::{
     checkers::{check_pages, check_site_counts, predict_counts},
-    workload::WorkloadSite,
+    workload::{PlannedEvent, WorkloadSite},
 };
 
 /// The maximum virtual time from the last fault until every group acknowledges by quorum through every node.
@@ -166,7 +167,8 @@ impl SimChecks {
                     .get(&group)
                     .is_some_and(|replica_set| replica_set.hosts.contains(&node.node));
                 if is_host {
-                    self.check_counts(*host, node, &site, id).await;
+                    self.check_counts(&format!("host {host}"), &node.partitions, &site, id)
+                        .await;
                 }
             }
         }
@@ -210,16 +212,31 @@ impl SimChecks {
         }
     }
 
+    /// Checks that a restored backup has the predicted counts too.
+    pub(crate) async fn check_backup(&self) {
+        match back_up_and_restore(&self.ring).await {
+            Ok((_raft, partitions)) => {
+                for (site, id) in self.visitors.sites() {
+                    self.check_counts("the restored node", &partitions, &site, id)
+                        .await;
+                }
+            }
+            Err(error) => self
+                .ring
+                .report_violation(format!("the backup or its restore failed: {error:#}")),
+        }
+    }
+
     async fn check_counts(
         &self,
-        host: u64,
-        node: &RunningSimNode,
+        place: &str,
+        partitions: &Partitions,
         site: &WorkloadSite,
         id: SiteId,
     ) {
-        if let Err(error) = self.try_check_counts(host, node, site, id).await {
+        if let Err(error) = self.try_check_counts(place, partitions, site, id).await {
             self.ring.report_violation(format!(
-                "{} on host {host} cannot be read: {error:#}",
+                "{} on {place} cannot be read: {error:#}",
                 site.domain
             ));
         }
@@ -227,14 +244,14 @@ impl SimChecks {
 
     async fn try_check_counts(
         &self,
-        host: u64,
-        node: &RunningSimNode,
+        place: &str,
+        partitions: &Partitions,
         site: &WorkloadSite,
         id: SiteId,
     ) -> anyhow::Result<()> {
         // Late events are visible only after they are merged.
-        node.partitions.checkpoint_site(id).await?;
-        let site_view = SimSiteView::capture(node, id, site).await?;
+        partitions.checkpoint_site(id).await?;
+        let site_view = SimSiteView::capture(partitions, id, site).await?;
         let counted: BTreeMap<_, _> = site_view.pages()?;
         let numbers = site_view.site_counts()?;
         let ledger = self.visitors.ledger().lock();
@@ -259,16 +276,30 @@ impl SimChecks {
             .filter(|violation| !others(violation))
         {
             self.ring
-                .report_violation(format!("{} on host {host}: {violation}", site.domain));
+                .report_violation(format!("{} on {place}: {violation}", site.domain));
         }
         let batches = ledger
             .entries()
             .filter(|entry| present.contains(&entry.batch.number))
             .map(|entry| &entry.batch);
-        let predicted = predict_counts(site, batches);
+        let batches: Vec<_> = batches
+            .filter(|batch| batch.domain == site.domain)
+            .collect();
+        let events = batches.iter().flat_map(|batch| &batch.events);
+        let (sent, counted) = (
+            events.filter_map(PlannedEvent::order).count() as u64,
+            site_view.orders()?,
+        );
+        if sent != counted {
+            self.ring.report_violation(format!(
+                "{} on {place} has {counted} orders instead of {sent}",
+                site.domain
+            ));
+        }
+        let predicted = predict_counts(site, batches.into_iter());
         for violation in check_site_counts(&site.domain, &predicted, &numbers) {
             self.ring
-                .report_violation(format!("on host {host}: {violation}"));
+                .report_violation(format!("on {place}: {violation}"));
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! The clock of a simulated host: virtual time plus a wall clock skew.
+//! The clock of a simulated host: virtual time plus a skew, and jumps that the product's clock must ignore.
 
 use std::{
     sync::{
@@ -9,15 +9,18 @@ use std::{
 };
 
 use ringtail_proto::UnixMillis;
+use ringtail_runtime::{Clock, SteadyClock};
 
 /// The start time of every simulation: 2025-06-15 14:20 UTC.
 pub(crate) const EPOCH_MS: i64 = 1_749_997_200_000;
 
 /// A host's clock. Clones share their state.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(crate) struct SimClock {
     /// The skew of the host's wall clock.
     skew_ms: Arc<AtomicI64>,
+    system: SystemTime,
+    steady: Arc<SteadyClock<SystemTime>>,
     draws: Arc<AtomicU8>,
     seed: u64,
 }
@@ -25,9 +28,13 @@ pub(crate) struct SimClock {
 impl SimClock {
     /// Creates a clock without skew.
     pub(crate) fn new(seed: u64) -> Self {
+        let system = SystemTime::default();
         Self {
             seed,
-            ..Self::default()
+            skew_ms: Arc::default(),
+            draws: Arc::default(),
+            steady: Arc::new(SteadyClock::new(system.clone(), || None)),
+            system,
         }
     }
 
@@ -36,9 +43,29 @@ impl SimClock {
         self.skew_ms.store(skew_ms, Ordering::Relaxed);
     }
 
+    /// Shifts the system's clock. The wall clock follows only if the shift lasts.
+    pub(crate) fn set_jump_ms(&self, jump_ms: i64) {
+        self.system.jump_ms.store(jump_ms, Ordering::Relaxed);
+    }
+
     pub(crate) fn wall(&self) -> UnixMillis {
-        let elapsed = i64::try_from(elapsed().as_millis()).unwrap_or(i64::MAX);
-        UnixMillis(EPOCH_MS + elapsed + self.skew_ms.load(Ordering::Relaxed))
+        UnixMillis(self.steady.now().0 + self.skew_ms.load(Ordering::Relaxed))
+    }
+}
+
+/// The time that the host's operating system reports.
+#[derive(Clone, Default)]
+struct SystemTime {
+    jump_ms: Arc<AtomicI64>,
+}
+
+impl Clock for SystemTime {
+    fn now(&self) -> UnixMillis {
+        UnixMillis(EPOCH_MS + self.monotonic_ms() as i64 + self.jump_ms.load(Ordering::Relaxed))
+    }
+
+    fn elapsed(&self) -> Duration {
+        elapsed()
     }
 }
 
@@ -47,7 +74,7 @@ pub(crate) fn elapsed() -> Duration {
     turmoil::sim_elapsed().unwrap_or_default()
 }
 
-impl ringtail_runtime::Clock for SimClock {
+impl Clock for SimClock {
     fn now(&self) -> UnixMillis {
         self.wall()
     }

@@ -22,6 +22,7 @@ pub(crate) struct SimHost {
     /// The host's number. Its name is `node-NUMBER`.
     pub(crate) number: u64,
     pub(crate) clock: SimClock,
+    pub(crate) has_slow_copies: bool,
     /// The checkpoint store, an in-memory store that loses unpersisted writes on power loss.
     pub(crate) store: MemoryStore,
     /// The virtual time of one log write and sync, in microseconds.
@@ -39,9 +40,10 @@ pub(crate) struct SimIdentity {
 }
 
 impl SimHost {
-    pub(crate) fn new(number: u64, seed: u64) -> Arc<Self> {
+    pub(crate) fn new(number: u64, seed: u64, has_slow_copies: bool) -> Arc<Self> {
         Arc::new(Self {
             number,
+            has_slow_copies,
             clock: SimClock::new(seed ^ number << 32),
             store: MemoryStore::new(),
             sync_us: AtomicU64::new(1_000),

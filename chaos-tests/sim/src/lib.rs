@@ -11,12 +11,15 @@
 mod bugs;
 mod checks;
 mod clock;
+mod damage;
 mod host;
+mod look_service;
 mod network;
 mod node;
 mod peers;
 mod plan;
 mod raft_checks;
+mod restore;
 mod ring;
 mod ring_service;
 mod run;

@@ -3,7 +3,7 @@
 
 mod background_jobs;
 mod groups;
-mod log;
+pub(crate) mod log;
 mod membership;
 mod services;
 mod settings;
@@ -11,7 +11,7 @@ mod settings;
 use std::sync::Arc;
 
 use ringtail_checkpoint::CheckpointStore;
-use ringtail_membership::{DiscardedReplicas, OrphanedGroups, ReplicaManager};
+use ringtail_membership::{DiscardedReplicas, OrphanedGroups, ReplicaManager, SuspendedReplicas};
 use ringtail_metadata::{Actor, METADATA_GROUP, Metadata, MetadataMachine, RingLink};
 use ringtail_proto::NodeId;
 use ringtail_raft::RaftNode;
@@ -73,7 +73,7 @@ async fn open(ring: &Arc<SimRing>, host: &Arc<SimHost>) -> anyhow::Result<SimNod
     let actor = Actor::new(format!("node {node}"));
     let peers = SimPeers::new(node);
     peers.set_addresses(&identity.peers);
-    let (raft, log_writer) = log::start_raft(ring, host, node, &peers)?;
+    let (raft, log_writer) = log::start_raft(ring, host, &identity, &peers).await?;
     let store: Arc<dyn CheckpointStore> = Arc::new(host.store.clone());
     let metadata = open_metadata(host, &raft, &store, &peers).await?;
     let description = description(host);
@@ -91,6 +91,7 @@ async fn open(ring: &Arc<SimRing>, host: &Arc<SimHost>) -> anyhow::Result<SimNod
         log_factory: Arc::new(move |log| fault.replicated_log(log)),
         orphaned: OrphanedGroups::all(partitions.slots()),
         discarded: DiscardedReplicas::default(),
+        suspended: SuspendedReplicas::default(),
     });
     let (router, mut tasks) = start_router(ring, host, &replicas, &peers).await?;
     tasks.push(log_writer);

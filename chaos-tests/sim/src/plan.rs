@@ -33,6 +33,14 @@ pub enum SimFault {
     Delay(u64, u64, u64),
     /// A host's clock is skewed by the given number of milliseconds.
     Skew(u64, i64),
+    /// A host's system clock is off by the given number of days.
+    JumpClock(u64, i64),
+    /// A file of a stopped node's log is deleted, truncated or has a flipped bit, as the given seed decides.
+    DamageLog(u64, u64),
+    /// The same happens to its incoming snapshots, and to those of its spool files that have a copy.
+    DamageFiles(u64, u64),
+    /// A stopped node loses the rows of its partitions.
+    LoseStore(u64),
     /// From now on syncs of a host's disk fail.
     FailSyncs(u64),
     /// Each sync of a host's disk takes the given number of microseconds.
@@ -60,6 +68,12 @@ impl fmt::Display for SimFault {
             Self::Heal(one, other) => write!(formatter, "heal {one}-{other}"),
             Self::Delay(one, other, ms) => write!(formatter, "delay {one}-{other} {ms} ms"),
             Self::Skew(node, ms) => write!(formatter, "clock of {node} {ms:+} ms"),
+            Self::JumpClock(node, days) => write!(formatter, "clock of {node} {days:+} days"),
+            Self::DamageLog(node, _) => write!(formatter, "log of {node} is damaged"),
+            Self::DamageFiles(node, _) => {
+                write!(formatter, "spool and snapshots of {node} are damaged")
+            }
+            Self::LoseStore(node) => write!(formatter, "store of {node} is lost"),
             Self::FailSyncs(node) => write!(formatter, "syncs of {node} fail"),
             Self::SlowDisk(node, us) => write!(formatter, "disk of {node} takes {us} us"),
             Self::FillDisk(node) => write!(formatter, "disk of {node} is full"),
@@ -79,11 +93,16 @@ pub struct FaultPlan {
     pub end: Duration,
     /// The maximum message latency on a healthy link.
     pub latency_ms_max: u64,
+    /// Whether a snapshot takes longer than the time between two purges of the log.
+    pub has_slow_copies: bool,
 }
 
 impl fmt::Display for FaultPlan {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(formatter, "messages take up to {} ms", self.latency_ms_max)?;
+        if self.has_slow_copies {
+            writeln!(formatter, "snapshots are slow")?;
+        }
         for (at, fault) in &self.faults {
             writeln!(formatter, "{:>7.3} {fault}", at.as_secs_f64())?;
         }
@@ -135,12 +154,16 @@ impl FaultPlan {
             }
             _ => {}
         }
+        let latency_ms_max = rng.pick(&[1, 2, 5, 20]);
+        let mut faults = rng.with_damage(faults);
+        faults.extend(rng.clock_jump(duration));
         faults.sort_by_key(|(at, _)| *at);
         let last = faults.last().map_or(duration, |(at, _)| *at);
         Self {
             faults,
             end: last.max(duration) + Duration::from_millis(500),
-            latency_ms_max: rng.pick(&[1, 2, 5, 20]),
+            latency_ms_max,
+            has_slow_copies: seed % 3 == 1,
         }
     }
 }
@@ -164,6 +187,33 @@ impl PlanRng {
 
     fn others(node: u64) -> impl Iterator<Item = u64> {
         (1..=LATE_NODE).filter(move |other| *other != node)
+    }
+
+    /// Adds damage before the starts of one node. Damage to two nodes could destroy the last copy of an entry.
+    fn with_damage(&mut self, faults: Vec<(Duration, SimFault)>) -> Vec<(Duration, SimFault)> {
+        let (node, mut all) = (self.node(), Vec::new());
+        for (at, fault) in faults {
+            if fault == SimFault::Start(node) {
+                all.push((at, SimFault::DamageFiles(node, self.0.random())));
+                match self.0.random_range(0..4) {
+                    0..=1 => all.push((at, SimFault::DamageLog(node, self.0.random()))),
+                    2 => all.push((at, SimFault::LoseStore(node))),
+                    _ => {}
+                }
+            }
+            all.push((at, fault));
+        }
+        all
+    }
+
+    fn clock_jump(&mut self, duration: Duration) -> [(Duration, SimFault); 2] {
+        let (node, days) = (self.node(), self.pick(&[-365, -30, 30, 365]));
+        let begin = duration.mul_f64(self.0.random_range(0.0..0.7));
+        let end = begin + self.ms(500..6_000);
+        [
+            (begin, SimFault::JumpClock(node, days)),
+            (end, SimFault::JumpClock(node, 0)),
+        ]
     }
 
     fn host_episode(&mut self) -> Episode {

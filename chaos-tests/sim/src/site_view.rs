@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use ringtail_analytics::SiteView;
-use ringtail_partition::ViewAt;
+use ringtail_partition::{Partitions, ViewAt};
 use ringtail_proto::{Generation, LogIndex, SiteGeneration, SiteId, UnixMillis};
 use ringtail_query::{ReplicaPosition, ReplicaView, ReportEngine, SiteInfo, parse_query};
 use serde_json::Value;
 
-use super::{clock::EPOCH_MS, ring::RunningSimNode};
+use super::clock::EPOCH_MS;
 use ringtail_harness::{
     checkers::{PageCounts, SiteCounts},
     report_queries,
@@ -27,7 +27,7 @@ pub(crate) struct SimSiteView<'a> {
 
 impl<'a> SimSiteView<'a> {
     pub(crate) async fn capture(
-        node: &RunningSimNode,
+        partitions: &Partitions,
         id: SiteId,
         site: &'a WorkloadSite,
     ) -> anyhow::Result<Self> {
@@ -41,7 +41,7 @@ impl<'a> SimSiteView<'a> {
                 generation: Generation(0),
                 switches: 0,
             },
-            view: node.partitions.view(SiteGeneration::first(id)).await?,
+            view: partitions.view(SiteGeneration::first(id)).await?,
         })
     }
 
@@ -56,6 +56,10 @@ impl<'a> SimSiteView<'a> {
 
     pub(crate) fn events(&self) -> anyhow::Result<u64> {
         report_queries::parse_total(&self.query(&["events"], &[])?)
+    }
+
+    pub(crate) fn orders(&self) -> anyhow::Result<u64> {
+        report_queries::parse_total(&self.query(&["orders"], &[])?)
     }
 
     pub(crate) fn pages(&self) -> anyhow::Result<BTreeMap<(String, String), PageCounts>> {

@@ -6,7 +6,9 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use ringtail_proto::{Event, EventId, SiteId, UnixMillis, VisitorId};
+use ringtail_proto::{
+    CurrencyCode, Event, EventExtras, EventFlags, EventId, Revenue, SiteId, UnixMillis, VisitorId,
+};
 use ringtail_router::Durability;
 use tokio::{
     task::{JoinSet, spawn_local},
@@ -160,11 +162,18 @@ fn events(batch: &WorkloadBatch) -> Vec<Event> {
         id: EventId(event.id.as_u128()),
         visitor: VisitorId(0x9E37_79B9_7F4A_7C15_u64.wrapping_mul(u64::from(event.visitor) + 1)),
         visitor_previous: None,
-        extras: None,
-        user_id: None,
+        extras: event.order().and_then(|order| {
+            EventExtras {
+                order_id: order.id,
+                trusted: true,
+                ..EventExtras::default()
+            }
+            .encode()
+        }),
+        user_id: event.order().map(|order| order.user.as_str().into()),
         name: match event.name {
             PlannedEventName::Pageview => "pageview".into(),
-            PlannedEventName::Custom => "signup".into(),
+            PlannedEventName::Custom => "purchase".into(),
         },
         time: Some(UnixMillis(event.time.as_millisecond())),
         page: batch.page().as_str().into(),
@@ -173,10 +182,13 @@ fn events(batch: &WorkloadBatch) -> Vec<Event> {
         geo: Arc::clone(&place),
         acquisition: Arc::clone(&acquisition),
         properties: Vec::new(),
-        revenue: None,
+        revenue: event.order().map(|order| Revenue {
+            amount_micros: i64::from(order.amount) * 1_000_000,
+            currency: CurrencyCode::parse(b"USD").expect("the code has three capitals"),
+        }),
         scroll_depth: None,
         engaged_ms: 0,
-        flags: Default::default(),
+        flags: EventFlags(EventFlags::LEVEL_5 | EventFlags::LEVEL_7 | EventFlags::LASTING_VISITOR),
         dropped: None,
     };
     batch.events.iter().map(event).collect()
@@ -201,7 +213,7 @@ pub(crate) fn spawn_reader(
                 else {
                     continue;
                 };
-                let capture = super::site_view::SimSiteView::capture(&node, id, &site);
+                let capture = super::site_view::SimSiteView::capture(&node.partitions, id, &site);
                 let Ok(Ok(site_view)) = timeout(RESPONSE_TIMEOUT, capture).await else {
                     continue;
                 };

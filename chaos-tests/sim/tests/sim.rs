@@ -60,7 +60,7 @@ fn seeds_cover_every_kind_of_fault() {
             name.split('(').next().unwrap_or_default().to_owned()
         })
         .collect();
-    assert_eq!(kinds.len(), 16, "{kinds:?}");
+    assert_eq!(kinds.len(), 20, "{kinds:?}");
 }
 
 /// The maximum number of seeds needed to detect a bug that a single run may miss.

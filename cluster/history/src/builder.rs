@@ -3,19 +3,15 @@
 use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use ringtail_archive::{Archive, ArchiveSelection, Replay, ReplayItem};
+use ringtail_archive::{Archive, ArchiveSelection, Replay};
 use ringtail_partition::{GenerationBuild, Partitions, PendingBuild};
-use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId, stored::site_command::Change};
+use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId};
 use ringtail_runtime::boxed;
 
-use crate::{
-    DesiredGenerations, HistoryError, HistoryOptions, Removal, site_history::ArchivedSlice,
-};
+use crate::{DesiredGenerations, HistoryError, HistoryOptions, Removal, replay_batch::ReplayBatch};
 
 /// The number of events applied in one batch. A batch always contains at least one whole entry.
 const BATCH_EVENTS: usize = 4_096;
-/// The approximate memory that an applied event needs.
-const EVENT_BYTES: usize = 100;
 
 /// The background job that builds the generations that this node's replicas lack.
 pub struct GenerationBuilder {
@@ -154,10 +150,7 @@ impl GenerationBuilder {
     /// Fails if the site's oldest events have been removed from the archive, or if a file of it was given up.
     fn check_history_complete(&self, group: GroupId, site: SiteId) -> Result<(), HistoryError> {
         let progress = self.partitions.archive_manifest(group)?.removal_progress;
-        let mut gaps = Removal::GAPS
-            .iter()
-            .filter_map(|id| progress.get(&(site, *id)));
-        if gaps.any(|gap| gap.has_taken) {
+        if Removal::has_left_gap(&progress, site) {
             Err(HistoryError::HistoryTruncated { site })
         } else {
             Ok(())
@@ -180,7 +173,11 @@ impl GenerationBuilder {
         loop {
             let item = replay.next().await?;
             let is_end = item.is_none();
-            if is_end || item.as_ref().is_some_and(|item| batch.is_full_before(item)) {
+            if is_end
+                || item
+                    .as_ref()
+                    .is_some_and(|item| batch.is_full_before(item, BATCH_EVENTS))
+            {
                 let weight = batch.weight();
                 if !self.apply(build, std::mem::take(&mut batch)).await? {
                     return Ok(ReplayOutcome::Reset);
@@ -215,46 +212,5 @@ impl GenerationBuilder {
         progress.at = build.applied();
         progress.events += events;
         Ok(is_applied)
-    }
-}
-
-/// A batch of whole entries that are applied together.
-#[derive(Default)]
-struct ReplayBatch {
-    slices: Vec<ArchivedSlice>,
-    events: usize,
-    /// The size of the totals of expired days.
-    totals_bytes: usize,
-}
-
-impl ReplayBatch {
-    /// Returns the memory that the batch needs until the next checkpoint, as a number of events.
-    const fn weight(&self) -> usize {
-        self.events + self.totals_bytes / EVENT_BYTES
-    }
-
-    /// Returns true if `item` starts a new entry and the batch is already full.
-    fn is_full_before(&self, item: &ReplayItem) -> bool {
-        let last = self.slices.last();
-        let is_next =
-            last.is_some_and(|ArchivedSlice(last)| last.entry().index != item.entry().index);
-        is_next && self.weight() >= BATCH_EVENTS
-    }
-
-    fn add(&mut self, item: ReplayItem) {
-        match &item {
-            ReplayItem::Events(slice) => self.events += slice.codes.len(),
-            ReplayItem::Command { command, .. } => {
-                if let Some(Change::Expiry(expiry)) = &command.change {
-                    let bytes = expiry.totals.iter().map(|totals| totals.rollup.len());
-                    self.totals_bytes += bytes.sum::<usize>();
-                }
-                if let Some(Change::ImportedTotals(imported)) = &command.change {
-                    let bytes = imported.tables.iter().map(|table| table.totals.len());
-                    self.totals_bytes += bytes.sum::<usize>();
-                }
-            }
-        }
-        self.slices.push(ArchivedSlice(item));
     }
 }

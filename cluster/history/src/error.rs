@@ -64,6 +64,12 @@ pub enum HistoryError {
         /// The affected site.
         site: SiteId,
     },
+    /// A damaged site cannot be rebuilt.
+    #[error("the archive lacks events of site {site}")]
+    NotArchived {
+        /// The affected site.
+        site: SiteId,
+    },
     /// The requested events are only in the archive, which is unavailable.
     #[error("the archive is not available")]
     ArchiveUnavailable,

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use ringtail_archive::{IndexKey, RowView, TableKind};
+use ringtail_partition::RemovalProgressMap;
 use ringtail_proto::{SiteId, UnixMillis};
 
 /// The source of the removals for each site. It may be stale, in which case the missing removals are applied later.
@@ -59,6 +60,14 @@ impl Removal {
     pub const GAPS: [u64; 2] = [Self::RETENTION, Self::ACCEPTED_LOSS];
     /// The id of the removal of expired rows. Their totals are in the log, so generations can be built without them.
     pub const EXPIRY: u64 = u64::MAX;
+
+    /// Returns true if the archive lacks events that the reports of a site count.
+    pub(crate) fn has_left_gap(progress: &RemovalProgressMap, site: SiteId) -> bool {
+        let mut gaps = Self::GAPS
+            .iter()
+            .filter_map(|id| progress.get(&(site, *id)));
+        gaps.any(|gap| gap.has_taken)
+    }
 
     pub(crate) const fn key(&self) -> (SiteId, u64) {
         (self.site, self.name)

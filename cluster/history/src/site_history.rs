@@ -65,6 +65,21 @@ impl SiteHistory {
     pub async fn search<S: Send + 'static>(
         &self,
         keys: &[IndexKey],
+        search: S,
+        visit: fn(&mut S, RowView<'_>),
+    ) -> Result<S, HistoryError> {
+        self.search_from(UnixMillis(i64::MIN), keys, search, visit)
+            .await
+    }
+
+    /// Like [`Self::search`], but may skip the events before a time.
+    ///
+    /// # Errors
+    /// Fails if an object or a log entry cannot be read.
+    pub async fn search_from<S: Send + 'static>(
+        &self,
+        time_min: UnixMillis,
+        keys: &[IndexKey],
         mut search: S,
         visit: fn(&mut S, RowView<'_>),
     ) -> Result<S, HistoryError> {
@@ -79,6 +94,7 @@ impl SiteHistory {
             };
             for object in objects {
                 let is_candidate = TableKind::from_stored(object.table) == Some(TableKind::Events)
+                    && object.last_ms >= time_min.0
                     && selection.may_match(&object);
                 if !is_candidate || !self.archive.may_have_any(&object, keys).await? {
                     continue;

@@ -380,7 +380,8 @@ impl fmt::Display for HealthFinding {
             ),
             Self::TimeAhead { groups } => write!(
                 out,
-                "The time of {} is ahead of this node's clock, so events may be misdated or dropped: check all clocks.",
+                "The time of {} is ahead of this node's clock, so events may be misdated or dropped until it is set back: check \
+                 all clocks.",
                 pluralize(groups.len(), "group")
             ),
             Self::BackupLate { hours } => write!(

@@ -322,6 +322,18 @@ impl DataDirectory {
         self.path.join("store")
     }
 
+    /// Returns the directory in which a damaged store or partition is rebuilt.
+    #[must_use]
+    pub fn rebuilt_store(&self) -> PathBuf {
+        self.path.join("store.new")
+    }
+
+    /// Returns the path of the second copy of the store's named rows.
+    #[must_use]
+    pub fn named_rows(&self) -> PathBuf {
+        self.path.join("named-rows")
+    }
+
     /// Returns the directory of the node's local archive.
     pub fn archive(&self) -> PathBuf {
         self.path.join("archive")

@@ -34,6 +34,8 @@ mod replica_manager;
 mod replica_repair;
 mod ring_service;
 mod salts;
+mod suspended_replicas;
+mod time_repair;
 
 pub use addresses::{check_advertised, follow_addresses};
 pub use admission::AdmissionService;
@@ -59,3 +61,5 @@ pub use replica_manager::{DiscardedReplicas, LogFactory, OrphanedGroups, Replica
 pub use replica_repair::ReplicaRepair;
 pub use ring_service::PeerRingService;
 pub use salts::{SaltStore, SaltsFollower};
+pub use suspended_replicas::SuspendedReplicas;
+pub use time_repair::{TimeRepair, groups_ahead_of_clock};

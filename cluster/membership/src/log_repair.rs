@@ -16,11 +16,11 @@ use std::{
 use futures::future::join_all;
 use ringtail_log::{Position, Promises, SegmentLog, Vote};
 use ringtail_metadata::{MetadataView, Node};
-use ringtail_peers::Peers;
 use ringtail_proto::{
     GroupId, NodeId,
     wire::peer::{self, GroupLogEnd, LogEndsReply, LogEndsRequest, look_client::LookClient},
 };
+use ringtail_raft::Channels;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::error::{MembershipError, MembershipErrorKind};
@@ -71,14 +71,15 @@ pub fn describe_log(log: &Arc<SegmentLog>, view: &MetadataView, caller: NodeId) 
 }
 
 /// Requests the votes and last entries of all other members, and returns the highest for each group. `addresses` are
-/// those of the members that this node knows of. The replies complete them.
+/// those of the members that this node knows of. The replies complete them. `connect` returns channels to a set of
+/// addresses.
 ///
 /// # Errors
 ///
 /// Fails if a member does not reply, or if this node's log may be the only one with some entries.
 pub async fn collect_promises(
     node: NodeId,
-    peers: &Peers,
+    connect: impl Fn(&BTreeMap<NodeId, String>) -> Result<Channels, MembershipError>,
     mut addresses: BTreeMap<NodeId, String>,
 ) -> Result<BTreeMap<GroupId, Promises>, MembershipError> {
     let deadline = Instant::now() + WAIT_MAX;
@@ -101,10 +102,8 @@ pub async fn collect_promises(
         if Instant::now() >= deadline {
             return Err(no_reply(&silent));
         }
-        peers
-            .set_addresses(&addresses)
-            .map_err(MembershipError::failure)?;
-        let received = join_all(silent.iter().map(|member| request(peers, *member))).await;
+        let channels = connect(&addresses)?;
+        let received = join_all(silent.iter().map(|member| request(&channels, *member))).await;
         if received.iter().any(Option::is_none) {
             sleep(RETRY_INTERVAL).await;
         }
@@ -121,8 +120,8 @@ pub async fn collect_promises(
     }
 }
 
-async fn request(peers: &Peers, node: NodeId) -> Option<LogEndsReply> {
-    let mut client = LookClient::new(peers.channel(node)?);
+async fn request(channels: &Channels, node: NodeId) -> Option<LogEndsReply> {
+    let mut client = LookClient::new(channels(node)?);
     let reply = timeout(REPLY_TIMEOUT, client.log_ends(LogEndsRequest {})).await;
     Some(reply.ok()?.ok()?.into_inner())
 }

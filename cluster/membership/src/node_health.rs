@@ -371,6 +371,14 @@ impl NodeHealthMonitor {
         self.offsets().get(&node).copied()
     }
 
+    /// Returns the number of nodes, including this one, whose clocks agree with this node's.
+    pub(crate) fn agreeing_clocks(&self) -> usize {
+        let offsets = self.offsets().into_values();
+        offsets
+            .filter(|offset_ms| offset_ms.saturating_abs() <= OFFSET_MS_MAX)
+            .count()
+    }
+
     /// Returns how far this node's clock is ahead of its peers' clocks.
     fn own_offset_ms(&self) -> Option<i64> {
         offset_from_others(self.node, &self.offsets())

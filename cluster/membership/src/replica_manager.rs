@@ -12,7 +12,7 @@ use ringtail_router::{GroupRoute, RaftLog, ReplicatedLog, Router};
 use ringtail_runtime::boxed;
 use tokio::{task::JoinHandle, time::timeout};
 
-use crate::RouteLeadership;
+use crate::{RouteLeadership, SuspendedReplicas};
 
 /// The interval between retries of a failed open or close.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -36,6 +36,8 @@ pub struct ReplicaManager {
     pub orphaned: OrphanedGroups,
     /// Groups whose data on this node is to be deleted and received again.
     pub discarded: DiscardedReplicas,
+    /// Groups that are closed for a repair.
+    pub suspended: SuspendedReplicas,
 }
 
 /// The damaged replicas that wait for the deletion of their data.
@@ -95,6 +97,7 @@ impl ReplicaManager {
         loop {
             changes.mark_unchanged();
             self.reconcile(&router).await;
+            self.suspended.confirm_closed(&self.partitions.hosted());
             self.remove_discarded().await;
             self.remove_orphaned().await;
             // Wait for a change or the retry interval. A closed channel means that the node is stopping.
@@ -104,6 +107,7 @@ impl ReplicaManager {
 
     async fn reconcile(&self, router: &Router) {
         let desired = &self.metadata.view().hosted_by(self.node) - &*self.discarded.0.lock();
+        let desired = &desired - &self.suspended.groups();
         let hosted = self.partitions.hosted();
         for group in desired.difference(&hosted) {
             match self.partitions.open_replica(&self.raft, *group).await {
@@ -173,7 +177,7 @@ impl ReplicaManager {
     /// Returns the router's view of a replica's log.
     fn log(&self, replica: Group) -> Arc<dyn ReplicatedLog> {
         let (id, partitions) = (replica.id(), Arc::clone(&self.partitions));
-        let leader_time = Arc::new(move || partitions.leader_time(id).unwrap_or_default());
+        let leader_time = Arc::new(move || partitions.leader_time_min(id).unwrap_or_default());
         (self.log_factory)(RaftLog::new(replica, leader_time))
     }
 }

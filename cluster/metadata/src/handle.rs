@@ -11,5 +11,6 @@ pub(crate) mod metadata;
 pub(crate) mod new_ring;
 pub(crate) mod record_changes;
 pub(crate) mod recovered_ring;
+mod repair;
 pub(crate) mod restored_generations;
 pub(crate) mod ring_link;

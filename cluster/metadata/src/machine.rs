@@ -117,7 +117,7 @@ impl ApplyState {
     }
 }
 
-fn index_of(head: &Head) -> LogIndex {
+pub(crate) fn index_of(head: &Head) -> LogIndex {
     head.position
         .map_or(LogIndex(0), |position| LogPosition::from(position).index)
 }

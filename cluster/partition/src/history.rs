@@ -4,6 +4,7 @@ pub(crate) mod archive_objects;
 pub(crate) mod generation_build;
 pub(crate) mod log_range;
 pub(crate) mod mirror;
+pub(crate) mod rebuilt_partition;
 pub(crate) mod replay_slice;
 pub(crate) mod site_generations;
 pub(crate) mod snapshot_view;

@@ -47,6 +47,7 @@ mod state;
 mod status;
 #[cfg(test)]
 mod tests;
+mod time_reset;
 
 pub use checkpoint::maintenance::MaintenanceReport;
 pub use error::{PartitionError, SiteError};
@@ -56,6 +57,7 @@ pub use history::{
     generation_build::GenerationBuild,
     log_range::{LogRange, LoggedEntry},
     mirror::MirrorRoundInput,
+    rebuilt_partition::{RebuiltPartition, RebuiltSite},
     replay_slice::ReplaySlice,
     site_generations::{PendingBuild, SiteGenerations},
     snapshot_view::{

@@ -5,7 +5,7 @@ use std::any::Any;
 use ringtail_proto::{
     HourStart, LogIndex, RowReadError, RowReader, RowWrite, SiteGeneration, SiteId, UnixMillis,
     Verdict, VisitPart,
-    stored::{EventBatch, SiteCommand, SiteEvents},
+    stored::{EventBatch, SiteCommand, SiteErasure, SiteEvents},
 };
 
 /// Loads site states and interprets their rows.
@@ -84,6 +84,9 @@ pub trait SiteMachineState: Send + Sync + 'static {
 
     /// Moves the state past an entry that cannot be applied; afterwards [`Self::applied`] is `at.index`.
     fn skip_poisoned(&mut self, at: ApplyAt);
+
+    /// Excludes the people of an erasure from a state that has no events yet.
+    fn presume_erased(&mut self, _erasure: &SiteErasure) {}
 
     /// Returns the information needed to schedule checkpoints. This is called after every change, so it must be cheap.
     fn dirty_state(&self) -> DirtyState;
@@ -170,7 +173,7 @@ impl From<[u8; 32]> for ReplicaHash {
 pub struct ApplyAt {
     /// The entry's index in the partition's log.
     pub index: LogIndex,
-    /// The leader timestamp, which never decreases.
+    /// The leader timestamp, which decreases only if the partition's time was reset.
     pub leader_time: UnixMillis,
 }
 

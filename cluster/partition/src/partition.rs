@@ -58,6 +58,8 @@ pub(crate) struct Partition {
     pub(crate) durable_index_lock: tokio::sync::Mutex<()>,
     /// Keeps the durable index from advancing while a consistent snapshot reads the log.
     pub(crate) log_holds: LogHolds,
+    /// Held while this node sets the group's time back.
+    pub(crate) resetting_time: tokio::sync::RwLock<()>,
     pub(crate) recent_verdicts: Mutex<RecentVerdicts>,
     /// The verdict cache, prefetched by the archiver.
     pub(crate) verdict_cache: Mutex<Option<VerdictCache>>,
@@ -109,6 +111,7 @@ impl Partition {
             building: tokio::sync::Mutex::default(),
             durable_index_lock: tokio::sync::Mutex::default(),
             log_holds: LogHolds::default(),
+            resetting_time: tokio::sync::RwLock::default(),
             recent_verdicts: Mutex::default(),
             verdict_cache: Mutex::default(),
             copy_requests: Mutex::default(),

@@ -116,8 +116,7 @@ impl Partitions {
         Ok(self.replica(group)?.raft.clone())
     }
 
-    /// Returns the highest leader timestamp that a partition has applied. The next leader's timestamps must not be
-    /// lower.
+    /// Returns the highest leader timestamp that a partition has applied.
     ///
     /// # Errors
     /// Fails if the partition is not on this node.

@@ -205,11 +205,13 @@ impl NodeCertificate {
         certified.map(Arc::new).map_err(certificate_error)
     }
 
-    /// Returns the time until half of the validity has passed, or zero if it has.
+    /// Returns the time until half of the validity has passed, or zero if it has. It is also zero for a certificate that
+    /// is not valid yet, because it was issued while the clock was wrong.
     fn time_until_renewal(&self) -> std::time::Duration {
-        let info = CertificateInfo::parse(&self.certificate);
+        let now = OffsetDateTime::now_utc();
+        let info = CertificateInfo::parse(&self.certificate).filter(|info| info.from <= now);
         let due = info.map(|CertificateInfo { from, until, .. }| from + (until - from) / 2);
-        let remaining = due.map_or(Duration::ZERO, |due| due - OffsetDateTime::now_utc());
+        let remaining = due.map_or(Duration::ZERO, |due| due - now);
         remaining.max(Duration::ZERO).unsigned_abs()
     }
 }

@@ -148,12 +148,15 @@ impl Batcher {
         }
     }
 
-    /// Returns the next leader timestamp. It never decreases, even if the clock jumps back or another node was the
-    /// leader before.
+    /// Returns the next leader timestamp. It does not decrease if the clock jumps back or another node was the leader
+    /// before, but only if the group's time is reset.
     fn next_leader_time(&self, log: &dyn ReplicatedLog) -> UnixMillis {
-        self.leader_time
-            .max(log.leader_time())
-            .max(self.deps.clock.now())
+        let time = log.leader_time().max(self.deps.clock.now());
+        if self.leader_time.is_far_ahead_of(time) {
+            time
+        } else {
+            time.max(self.leader_time)
+        }
     }
 
     fn finish_draining(&mut self) {

@@ -18,7 +18,7 @@ pub trait ReplicatedLog: Send + Sync + 'static {
     /// An error means that nothing was written.
     fn propose(&self, entry: Bytes) -> BoxFuture<'static, Result<Box<dyn Proposed>, RouteError>>;
 
-    /// Returns the highest leader timestamp that this node has applied. No later entry may have a lower one.
+    /// Returns the lowest leader timestamp that a new entry may have, which is normally the highest one applied.
     fn leader_time(&self) -> UnixMillis;
 }
 
@@ -38,7 +38,7 @@ pub struct RaftLog {
 }
 
 impl RaftLog {
-    /// Wraps a group. `leader_time` returns the highest leader timestamp that its state machine has applied.
+    /// Wraps a group. `leader_time` implements [`ReplicatedLog::leader_time`].
     #[must_use]
     pub fn new(group: Group, leader_time: Arc<dyn Fn() -> UnixMillis + Send + Sync>) -> Self {
         Self { group, leader_time }

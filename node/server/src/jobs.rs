@@ -3,7 +3,9 @@
 use std::{sync::Arc, time::Duration};
 
 use ringtail_checkpoint::FreeSpace;
-use ringtail_membership::{ReplicaRepair, follow_addresses, record_time};
+use ringtail_membership::{
+    ReplicaRepair, TimeRepair, data_directory::DataDirectory, follow_addresses, record_time,
+};
 use ringtail_metadata::{
     MetadataCommand,
     reconcile::{
@@ -37,6 +39,7 @@ pub(crate) fn start(
     free_space: Arc<dyn FreeSpace>,
     gate: Arc<IngestGate>,
     config: &Config,
+    data: &DataDirectory,
 ) -> JobRunner {
     let disk_reserve_bytes = config.disk_reserve_bytes;
     let mut jobs = JobRunner::new(Arc::clone(&clock));
@@ -64,7 +67,9 @@ pub(crate) fn start(
         interval: Duration::from_secs(config.scrub_interval_seconds),
         percent: config.scrub_percent_max,
     };
-    node.services.scrub.start(&mut jobs, scrub);
+    node.services
+        .scrub
+        .start(&mut jobs, scrub, data.rebuilt_store());
     node.forecast_service.start(&mut jobs, &node.services);
     start_ring_jobs(&mut jobs, node);
     node.watch_catch_up(&mut jobs);
@@ -128,6 +133,13 @@ fn start_ring_jobs(jobs: &mut JobRunner, node: &RunningNode) {
     jobs.call_every("replica repair", ReplicaRepair::INTERVAL, move || {
         repair.check(archive.missing_files())
     });
+    let time_repair = TimeRepair {
+        metadata: metadata.clone(),
+        partitions: Arc::clone(&node.partitions),
+        node_health: Arc::clone(&node.node_health),
+        actor: node.actor().clone(),
+    };
+    jobs.spawn("time repair", time_repair.run());
     publish_node_info(jobs, node);
     if let Ok(salts) = node.salts_follower() {
         salts.start(jobs);

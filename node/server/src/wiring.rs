@@ -7,6 +7,8 @@ mod groups;
 mod log;
 mod peer_services;
 mod readiness;
+mod store;
+mod store_replacement;
 
 use std::{net::TcpListener, sync::Arc};
 
@@ -83,7 +85,7 @@ impl RunningNode {
         let node_info = node_info(config, addresses);
         let cities = gateway::open_cities(config)?;
         let archive_service = config::archive::open(config, data).await?;
-        let core = CoreServices::open(config, data, archive_service.is_enabled(), clock).await?;
+        let core = CoreServices::open(config, data, &archive_service, clock).await?;
         let partitions = config.partitions;
         core.bootstrap_or_join(data, partitions, peer, &node_info)
             .await?;
@@ -164,7 +166,7 @@ impl RunningNode {
             peer_server,
             jobs: JobRunner::new(Arc::clone(&core.clock)),
         };
-        node.jobs = jobs::start(&node, core.clock, free_space, gate, config);
+        node.jobs = jobs::start(&node, core.clock, free_space, gate, config, data);
         let renewal = ringtail_membership::renew_certificate(core.credentials, data.tls());
         node.jobs.spawn("certificate renewal", renewal);
         for follower in &groups.leader_watchers {

@@ -5929,7 +5929,7 @@ pub struct HashSitesReply {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SiteHash {
-    /// 0 for the list of archive files.
+    /// 0 for the list of archive files, and for the metadata.
     #[prost(uint64, tag = "1")]
     pub site: u64,
     #[prost(uint32, tag = "2")]
@@ -5976,6 +5976,15 @@ pub struct RepairArchiveReply {
     /// The JSON array of the lost files and their outcomes, as in the HTTP API.
     #[prost(bytes = "bytes", tag = "1")]
     pub files: ::prost::bytes::Bytes,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReadMetadataRequest {}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MetadataRow {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub key: ::prost::bytes::Bytes,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub value: ::prost::bytes::Bytes,
 }
 /// Generated client implementations.
 pub mod scrub_client {
@@ -6070,6 +6079,7 @@ pub mod scrub_client {
         }
         /// Hashes sites as of the group's next entry that is not site data. The node is waiting for that
         /// entry once it has sent the response's headers. The stream has one message.
+        /// The metadata is hashed as a whole, as soon as the node has applied `after_index`.
         pub async fn hash_sites(
             &mut self,
             request: impl tonic::IntoRequest<super::HashSitesRequest>,
@@ -6169,6 +6179,31 @@ pub mod scrub_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Scrub", "RepairArchive"));
             self.inner.unary(req, path, codec).await
         }
+        /// Sends all rows of the metadata, in order, to a node whose own rows are damaged.
+        pub async fn read_metadata(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ReadMetadataRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::MetadataRow>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ringtail.peer.v1.Scrub/ReadMetadata",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ringtail.peer.v1.Scrub", "ReadMetadata"));
+            self.inner.server_streaming(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -6192,6 +6227,7 @@ pub mod scrub_server {
             + 'static;
         /// Hashes sites as of the group's next entry that is not site data. The node is waiting for that
         /// entry once it has sent the response's headers. The stream has one message.
+        /// The metadata is hashed as a whole, as soon as the node has applied `after_index`.
         async fn hash_sites(
             &self,
             request: tonic::Request<super::HashSitesRequest>,
@@ -6215,6 +6251,20 @@ pub mod scrub_server {
             request: tonic::Request<super::RepairArchiveRequest>,
         ) -> std::result::Result<
             tonic::Response<super::RepairArchiveReply>,
+            tonic::Status,
+        >;
+        /// Server streaming response type for the ReadMetadata method.
+        type ReadMetadataStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::MetadataRow, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// Sends all rows of the metadata, in order, to a node whose own rows are damaged.
+        async fn read_metadata(
+            &self,
+            request: tonic::Request<super::ReadMetadataRequest>,
+        ) -> std::result::Result<
+            tonic::Response<Self::ReadMetadataStream>,
             tonic::Status,
         >;
     }
@@ -6469,6 +6519,52 @@ pub mod scrub_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ringtail.peer.v1.Scrub/ReadMetadata" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReadMetadataSvc<T: Scrub>(pub Arc<T>);
+                    impl<
+                        T: Scrub,
+                    > tonic::server::ServerStreamingService<super::ReadMetadataRequest>
+                    for ReadMetadataSvc<T> {
+                        type Response = super::MetadataRow;
+                        type ResponseStream = T::ReadMetadataStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ReadMetadataRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Scrub>::read_metadata(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReadMetadataSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

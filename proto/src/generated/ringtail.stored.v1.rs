@@ -2,10 +2,11 @@
 /// One command in a partition's log. The log stores a version byte before it.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct PartitionEntry {
-    /// The leader timestamp, in milliseconds since the Unix epoch. It never decreases within a group.
+    /// The leader timestamp, in milliseconds since the Unix epoch. Within a group, it decreases only
+    /// around a `TimeReset`.
     #[prost(int64, tag = "1")]
     pub stamp_ms: i64,
-    #[prost(oneof = "partition_entry::Body", tags = "2, 3, 4, 5, 6")]
+    #[prost(oneof = "partition_entry::Body", tags = "2, 3, 4, 5, 6, 7")]
     pub body: ::core::option::Option<partition_entry::Body>,
 }
 /// Nested message and enum types in `PartitionEntry`.
@@ -22,8 +23,14 @@ pub mod partition_entry {
         Mirrored(super::Mirrored),
         #[prost(message, tag = "6")]
         Generation(super::GenerationCommand),
+        /// Sent only once all nodes have feature level 8.
+        #[prost(message, tag = "7")]
+        TimeReset(super::TimeReset),
     }
 }
+/// Sets the group's time to that of this entry, after a wrong clock has moved it into the future.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct TimeReset {}
 /// Events of any number of sites in one partition. Shared attributes are stored once in tables, and
 /// events refer to them by index.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -4,15 +4,20 @@
 mod compaction_space;
 mod directory;
 mod engine;
+mod file_check;
 mod full_disk;
 mod generations;
 mod group;
-mod missing_files;
+mod journal_chain;
+mod journal_check;
+mod named_copy;
 mod purge;
 mod replacement;
 
 use std::{
     collections::BTreeSet,
+    fs,
+    panic::{AssertUnwindSafe, catch_unwind},
     path::{Path, PathBuf},
     sync::{
         Arc, OnceLock, Weak,
@@ -24,11 +29,17 @@ use fjall::{KeyspaceCreateOptions, PersistMode};
 use parking_lot::{MappedRwLockReadGuard, RwLock, RwLockReadGuard};
 use ringtail_proto::GroupId;
 
-use crate::{CheckpointStore, DiskFreeSpace, FreeSpace, GroupReplacement, GroupStore, StoreError};
+use crate::{
+    CheckpointStore, DiskFreeSpace, FreeSpace, GroupReplacement, GroupStore, RawRow, StoreError,
+};
 use engine::Engine;
 use generations::{KeyspaceGenerations, REPLICAS};
-use group::EmbeddedGroup;
+use group::{EmbeddedGroup, is_damage};
+use named_copy::{CurrentRows, NamedCopy};
 use replacement::EmbeddedReplacement;
+
+pub use journal_check::JournalTail;
+pub use named_copy::{NamedRows, read_named_copy};
 
 /// Memory and disk limits of an [`EmbeddedStore`].
 #[derive(Clone)]
@@ -65,6 +76,7 @@ impl Default for EmbeddedOptions {
 /// The store on local disk. Dropping the last handle closes it and lets another process open it.
 pub struct EmbeddedStore {
     shared: Arc<SharedStoreState>,
+    cut_tail: Option<JournalTail>,
 }
 
 /// State shared by the store and its groups.
@@ -87,6 +99,7 @@ struct SharedStoreState {
     /// The first failure not caused by a full disk. The state of the disk is unknown after it, so all writes are
     /// rejected.
     poison: OnceLock<String>,
+    copy: OnceLock<NamedCopy>,
 }
 
 impl EmbeddedStore {
@@ -95,14 +108,34 @@ impl EmbeddedStore {
     /// # Errors
     /// Fails if the directory holds other files or a newer or damaged store, is in use, or cannot be written.
     pub fn open(path: &Path, options: EmbeddedOptions) -> Result<Self, StoreError> {
-        let engine_path = directory::prepare(path)?;
+        let (engine_path, mut cut_tail) = directory::prepare(path)?;
         let free_space = options
             .free_space
             .clone()
             .unwrap_or_else(|| Arc::new(DiskFreeSpace::new(PathBuf::from(path))));
-        let engine = Engine::open(&engine_path, &options, &free_space)
-            .map_err(|error| open_error(path, error))?;
-        let generations = KeyspaceGenerations::open(path, &engine.database)?;
+        let open = || {
+            // The engine panics on some damaged files.
+            let engine = catch_unwind(AssertUnwindSafe(|| {
+                Engine::open(&engine_path, &options, &free_space)
+            }));
+            let engine = engine.unwrap_or(Err(fjall::Error::Unrecoverable));
+            let engine = engine.map_err(|error| open_error(path, error))?;
+            journal_chain::check(&engine.database)?;
+            let generations = KeyspaceGenerations::open(path, &engine.database)?;
+            Ok::<_, StoreError>((engine, generations))
+        };
+        let (engine, generations) = open().inspect_err(|_| {
+            if let Some(tail) = cut_tail.take() {
+                tail.put_back();
+            }
+        })?;
+        let (failed, mut damaged) = (path.join(directory::FAILED), BTreeSet::new());
+        if failed.exists() {
+            damaged = engine.damaged_keyspaces();
+            if damaged.is_empty() {
+                fs::remove_file(failed).map_err(|error| io_error(&error))?;
+            }
+        }
         let shared = Arc::new_cyclic(|me| SharedStoreState {
             weak_self: me.clone(),
             engine: RwLock::new(Some(engine)),
@@ -110,13 +143,25 @@ impl EmbeddedStore {
             options,
             free_space,
             generations,
-            damaged: RwLock::default(),
+            damaged: RwLock::new(damaged),
             written_bytes: AtomicU64::new(0),
             is_waiting: AtomicBool::new(false),
             unexplained_failures: AtomicU32::new(0),
             poison: OnceLock::new(),
+            copy: OnceLock::new(),
         });
-        Ok(Self { shared })
+        Ok(Self { shared, cut_tail })
+    }
+
+    /// Returns the unreadable end of the journal that opening has cut off.
+    pub const fn take_cut_tail(&mut self) -> Option<JournalTail> {
+        self.cut_tail.take()
+    }
+
+    /// Makes every later persist also write the named rows to this file. Call it only once the store is known to match
+    /// the log, because the first persist replaces the file.
+    pub fn keep_named_copy(&self, path: PathBuf) {
+        self.shared.copy.get_or_init(|| NamedCopy::new(path));
     }
 }
 
@@ -156,11 +201,33 @@ impl CheckpointStore for EmbeddedStore {
 
     fn persist(&self) -> Result<(), StoreError> {
         let engine = self.shared.engine()?;
-        self.shared.persist(&engine)
+        self.shared.link_journal(&engine)?;
+        self.shared.persist(&engine)?;
+        drop(engine);
+        self.shared.try_persist_copy();
+        Ok(())
+    }
+
+    fn rewrite_named_copy(&self) -> Result<(), StoreError> {
+        self.shared
+            .copy
+            .get()
+            .inspect(|copy| copy.request_rewrite());
+        self.shared.persist_copy()
+    }
+
+    fn named_copy(&self, group: GroupId) -> Result<Option<Vec<RawRow>>, StoreError> {
+        let Some(copy) = self.shared.copy.get() else {
+            return Ok(None);
+        };
+        self.shared.try_persist_copy();
+        Ok(read_named_copy(copy.path())?.remove(&group))
     }
 
     fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError> {
-        self.shared.purge_removed(groups)
+        let is_purged = self.shared.purge_removed(groups)?;
+        self.rewrite_named_copy()?;
+        Ok(is_purged)
     }
 
     fn delete_leftovers(&self) -> Result<(), StoreError> {
@@ -227,7 +294,7 @@ impl SharedStoreState {
     }
 
     /// Durably switches the group to another keyspace, persisting all earlier commits, then deletes the old keyspace.
-    fn switch(&self, group: GroupId, generation: u64) -> Result<(), StoreError> {
+    fn switch(self: &Arc<Self>, group: GroupId, generation: u64) -> Result<(), StoreError> {
         let engine = self.engine()?;
         self.check_durable()?;
         let replicas = engine
@@ -240,7 +307,40 @@ impl SharedStoreState {
         let old = self.generations.switch(group, generation, write, persist)?;
         drop(engine);
         self.drop_rows(group, old);
+        self.copy.get().inspect(|copy| copy.request_rewrite());
+        self.try_persist_copy();
         Ok(())
+    }
+
+    /// Only logs a failure, because on a full disk it would keep the log from being purged.
+    fn try_persist_copy(self: &Arc<Self>) {
+        if let Err(error) = self.persist_copy() {
+            tracing::warn!(%error, "checkpoint: cannot write the copy of the named rows");
+        }
+    }
+
+    fn persist_copy(self: &Arc<Self>) -> Result<(), StoreError> {
+        let persisted = self
+            .copy
+            .get()
+            .map(|copy| copy.persist(|| self.named_rows()));
+        persisted
+            .unwrap_or(Ok(()))
+            .map_err(|error| io_error(&error))
+    }
+
+    fn named_rows(self: &Arc<Self>) -> Result<CurrentRows, StoreError> {
+        let names = self.engine()?.database.list_keyspace_names();
+        let keyspaces = names
+            .iter()
+            .filter_map(|name| generations::parse_name(name));
+        let current =
+            keyspaces.filter(|(group, it)| self.generations.current_generation(*group) == *it);
+        let rows = current.map(|(group, generation)| {
+            let snapshot = EmbeddedGroup::new(Arc::clone(self), group, generation).snapshot();
+            (group, snapshot.named_rows().ok())
+        });
+        Ok(rows.collect())
     }
 
     /// Deletes an unused keyspace. If that fails, it is a leftover at the next start.
@@ -325,7 +425,10 @@ fn open_error(path: &Path, error: fjall::Error) -> StoreError {
             path: path.into(),
             message: format!("the engine's files have format {found:?}"),
         },
-        other => read_error(other),
+        other => match (is_damage(&other), read_error(other)) {
+            (true, StoreError::Io { message }) => StoreError::Corrupt { message },
+            (_, error) => error,
+        },
     }
 }
 

@@ -77,6 +77,11 @@ impl GroupKey {
         }
     }
 
+    /// Returns true if an encoded key is that of a group-level row. These keys sort before all others.
+    pub(crate) fn is_named(encoded: &[u8]) -> bool {
+        encoded.first() == Some(&GROUP)
+    }
+
     pub(crate) const fn kind(&self) -> u8 {
         match self {
             Self::Group(_) => GROUP,

@@ -18,7 +18,7 @@ mod row_check;
 mod site_reader;
 mod store;
 
-pub use embedded::{EmbeddedOptions, EmbeddedStore};
+pub use embedded::{EmbeddedOptions, EmbeddedStore, JournalTail, NamedRows, read_named_copy};
 pub use error::StoreError;
 pub use free_space::{DiskFreeSpace, FreeSpace};
 pub use group_batch::GroupBatch;

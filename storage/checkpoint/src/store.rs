@@ -5,7 +5,7 @@ use std::{ops::ControlFlow, sync::Arc};
 use bytes::Bytes;
 use ringtail_proto::GroupId;
 
-use crate::{GroupBatch, GroupKey, StoreError};
+use crate::{GROUP_NAME_BYTES_MAX, GroupBatch, GroupKey, StoreError};
 
 /// The maximum size of a value in bytes.
 pub const VALUE_BYTES_MAX: u64 = 1 << 30;
@@ -24,6 +24,16 @@ pub trait CheckpointStore: Send + Sync {
     /// # Errors
     /// Fails if storage for the new rows cannot be created.
     fn replace_group(&self, group: GroupId) -> Result<Box<dyn GroupReplacement>, StoreError>;
+
+    /// Replaces all rows of a group in one step. Their encoded keys must ascend.
+    ///
+    /// # Errors
+    /// See [`GroupReplacement`].
+    fn replace_rows(&self, group: GroupId, rows: Vec<RawRow>) -> Result<(), StoreError> {
+        let mut replacement = self.replace_group(group)?;
+        replacement.put(rows)?;
+        replacement.finish()
+    }
 
     /// Durably removes all rows of a group. Earlier snapshots keep their rows, and earlier handles reject further
     /// batches.
@@ -53,6 +63,22 @@ pub trait CheckpointStore: Send + Sync {
     /// Fails if the disk cannot be written.
     fn delete_leftovers(&self) -> Result<(), StoreError> {
         Ok(())
+    }
+
+    /// Rewrites the second copy of all named rows, if the store keeps one.
+    ///
+    /// # Errors
+    /// Fails if the disk cannot be written.
+    fn rewrite_named_copy(&self) -> Result<(), StoreError> {
+        Ok(())
+    }
+
+    /// Returns the second copy of a group's named rows, if the store keeps one. It may be outdated.
+    ///
+    /// # Errors
+    /// Fails if the copy is damaged.
+    fn named_copy(&self, _group: GroupId) -> Result<Option<Vec<RawRow>>, StoreError> {
+        Ok(None)
     }
 
     /// Returns true if a read has found damage in a group's current rows since the store was opened.
@@ -144,4 +170,18 @@ pub trait GroupSnapshot: Send + Sync {
     /// # Errors
     /// Fails if the disk cannot be read or its content is damaged.
     fn rows_after(&self, after: Option<&[u8]>, bytes_max: u64) -> Result<Vec<RawRow>, StoreError>;
+
+    /// Returns the rows that belong to no site, ordered by encoded key.
+    ///
+    /// # Errors
+    /// Fails if the disk cannot be read or its content is damaged.
+    fn named_rows(&self) -> Result<Vec<RawRow>, StoreError> {
+        let last = GroupKey::Group(Bytes::from_static(&[u8::MAX; GROUP_NAME_BYTES_MAX]));
+        let mut rows = Vec::new();
+        self.range(&GroupKey::named(""), &last, &mut |key, value| {
+            rows.push((key.encode(), value));
+            ControlFlow::Continue(())
+        })?;
+        Ok(rows)
+    }
 }

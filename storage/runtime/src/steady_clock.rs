@@ -1,6 +1,6 @@
 //! A wall clock that follows a jump of the system's clock only once the new time has lasted.
 //!
-//! Leader timestamps never decrease and retention deletes by date, so a single wrong reading would have permanent
+//! Events keep their timestamps and retention deletes by date, so a single wrong reading would have permanent
 //! effects. Until a jump is confirmed, the time continues from the monotonic clock.
 
 use std::{
@@ -58,7 +58,8 @@ impl SteadyClock {
 }
 
 impl<C: Clock> SteadyClock<C> {
-    fn new(source: C, uptime: fn() -> Option<Duration>) -> Self {
+    /// Creates a clock that accepts the current time of `source`. `uptime` includes the time of suspensions.
+    pub fn new(source: C, uptime: fn() -> Option<Duration>) -> Self {
         let elapsed_ms = source.monotonic_ms() as i64;
         Self {
             offset_ms: AtomicI64::new(source.now().0 - elapsed_ms),

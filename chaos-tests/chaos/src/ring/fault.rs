@@ -4,8 +4,9 @@ mod bucket;
 mod clock;
 mod damaged_archive;
 mod damaged_log;
+mod damaged_spool;
+mod damaged_store;
 mod disk;
-mod file_damage;
 mod freeze;
 mod greedy_tenant;
 mod kill;
@@ -13,12 +14,14 @@ mod lost_majority;
 mod membership;
 mod partition;
 mod several_nodes;
+mod slow_copy;
 
 use std::time::Duration;
 
 use async_trait::async_trait;
-use rand::Rng;
+use rand::{Rng, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
+use ringtail_harness::file_damage::FileDamage;
 use ringtail_testkit::tools::FAKETIME;
 use tokio::time::sleep;
 
@@ -99,6 +102,12 @@ pub enum FaultKind {
     DamagedLog,
     /// The archive files of a running node are deleted, truncated or have a flipped bit.
     DamagedArchive,
+    /// A node is killed, and one file of its store is deleted, truncated or has a flipped bit.
+    DamagedStore,
+    /// A node is killed while it spools, and the spool files that have a copy are damaged in one of these ways.
+    DamagedSpool,
+    /// A node loses its store and is refilled slowly. It is killed during the copy, and its incoming files are damaged.
+    SlowCopy,
     /// A node joins, and another one is drained, stopped and removed.
     JoinAndDrain,
     /// All nodes are gracefully restarted, one after another.
@@ -121,7 +130,7 @@ pub enum FaultKind {
 
 impl FaultKind {
     /// All kinds of fault.
-    pub const ALL: [Self; 32] = [
+    pub const ALL: [Self; 35] = [
         Self::NoFault,
         Self::KillLeader,
         Self::KillLeaderLate,
@@ -145,6 +154,9 @@ impl FaultKind {
         Self::ClockJump,
         Self::DamagedLog,
         Self::DamagedArchive,
+        Self::DamagedStore,
+        Self::DamagedSpool,
+        Self::SlowCopy,
         Self::JoinAndDrain,
         Self::RollingRestart,
         Self::LostData,
@@ -183,6 +195,9 @@ impl FaultKind {
             Self::ClockJump => "clock-jump",
             Self::DamagedLog => "damaged-log",
             Self::DamagedArchive => "damaged-archive",
+            Self::DamagedStore => "damaged-store",
+            Self::DamagedSpool => "damaged-spool",
+            Self::SlowCopy => "slow-copy",
             Self::JoinAndDrain => "join-and-drain",
             Self::RollingRestart => "rolling-restart",
             Self::LostData => "lost-data",
@@ -285,6 +300,15 @@ impl FaultKind {
             Self::ClockJump => Box::new(clock::ClockJump::new(coin_flip)),
             Self::DamagedLog => Box::new(damaged_log::DamagedLog::new(victim, random)),
             Self::DamagedArchive => Box::new(damaged_archive::DamagedArchive::new(victim, random)),
+            Self::DamagedStore => Box::new(damaged_store::DamagedStore {
+                number: victim,
+                random: ChaCha8Rng::from_rng(random),
+            }),
+            Self::DamagedSpool => Box::new(damaged_spool::DamagedSpool(FileDamage::choose(random))),
+            Self::SlowCopy => Box::new(slow_copy::SlowCopy {
+                number: victim,
+                damage: FileDamage::choose(random),
+            }),
             Self::JoinAndDrain => Box::new(membership::JoinAndDrain::new(victim)),
             Self::RollingRestart => Box::new(membership::RollingRestart),
             Self::LostData => Box::new(membership::LostData::new(victim, coin_flip)),

@@ -124,6 +124,13 @@ fn ring_survives_damaged_files_and_a_jump_of_all_clocks() {
 }
 
 #[test]
+#[ignore = "slow: runs a ring under faults for a minute or more"]
+fn ring_survives_a_damaged_store_a_damaged_spool_and_a_slow_copy() {
+    let faults = ["damaged-store", "damaged-spool", "slow-copy"];
+    assert_injected(&run_chaos(&[], &faults), &faults);
+}
+
+#[test]
 #[ignore = "slow: grows a ring to five nodes twice"]
 fn five_nodes_survive_a_lost_zone_and_two_lost_nodes() {
     let faults = ["lost-zone", "two-of-five-lost"];

@@ -60,11 +60,13 @@ mod slow_clients;
 mod sources;
 mod sql;
 mod startup;
+mod store_rebuild;
 mod subscribe;
 mod tenants;
 mod tls;
 mod traces;
 mod visits;
 mod web_files;
+mod wrong_clock;
 
 use ringtail_e2e as support;

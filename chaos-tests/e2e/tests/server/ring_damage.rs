@@ -14,7 +14,7 @@ use ringtail_proto::GroupId;
 use serde_json::{Value, json};
 
 use crate::support::{
-    PARTITIONS, TestNode,
+    PARTITIONS, TestNode, WITHOUT_ARCHIVE,
     ring::{SITE, ring_of_three, ring_of_three_with, send, wait_for_count, wait_until},
     serve, wait_for, wait_long_for,
 };
@@ -39,7 +39,7 @@ pub(crate) fn flip_bit(file: &Path, place: usize) {
 
 /// Moves the partitions' rows of a stopped node into table files, and flips a bit in the middle of the largest one. The
 /// rows in its first and last blocks, which a start reads, stay intact.
-fn damage_store(data: &Path) -> PathBuf {
+pub(crate) fn damage_store(data: &Path) -> PathBuf {
     let store = EmbeddedStore::open(&data.join("store"), EmbeddedOptions::default()).unwrap();
     let groups: Vec<GroupId> = (1..=PARTITIONS).map(GroupId).collect();
     assert!(store.purge_removed(&groups).unwrap());
@@ -52,7 +52,7 @@ fn damage_store(data: &Path) -> PathBuf {
 }
 
 /// Sends page views with incompressible properties, one in each of the last `hours` hours.
-async fn send_large_history(node: &TestNode, hours: i64) {
+pub(crate) async fn send_large_history(node: &TestNode, hours: i64) {
     let events = (1..=hours).map(|hour| {
         let noise = |_| (0..12).map(|_| uuid::Uuid::new_v4().to_string()).collect::<String>();
         let names = (0..10).map(|number| format!("p{number}"));
@@ -161,12 +161,12 @@ async fn damaged_store_and_archive_are_found_and_repaired_without_an_operator() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn single_node_reports_a_damaged_store_and_keeps_it() {
-    let (node, token) = node_with_site(&[]).await;
+async fn single_node_without_an_archive_reports_a_damaged_store_and_keeps_it() {
+    let (node, token) = node_with_site(WITHOUT_ARCHIVE).await;
     send_large_history(&node, 60).await;
     let data = node.terminate().await;
     let table = damage_store(data.path());
-    let node = TestNode::start_with(data, &[], &SCRUBBING[2..]);
+    let node = TestNode::start_with(data, &[], &[&SCRUBBING[2..], WITHOUT_ARCHIVE].concat());
     wait_for_finding(&node, &token, "store_damaged").await;
     assert_eq!(node.cli(&["status"]).status.code(), Some(11));
     assert!(table.exists());

@@ -30,7 +30,7 @@ use crate::{
 
 const AT_RISK: Option<i32> = Some(11);
 /// Archives events within seconds. Only `ringtail verify` looks for damage.
-const WITHOUT_SCRUB: &[(&str, &str)] = &[
+pub(crate) const WITHOUT_SCRUB: &[(&str, &str)] = &[
     ("RINGTAIL_SCRUB_PERCENT_MAX", "0"),
     ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
     ("RINGTAIL_ARCHIVE_SEAL_SECONDS_MAX", "1"),
@@ -44,7 +44,7 @@ fn run(node: &TestNode, token: &str, arguments: &[&str]) -> (Option<i32>, Value)
     (output.status.code(), document)
 }
 
-async fn wait_until_verified(node: &TestNode, token: &str) {
+pub(crate) async fn wait_until_verified(node: &TestNode, token: &str) {
     wait_long_for(async || {
         let (code, verification) = run(node, token, &["verify"]);
         ensure!(code == Some(0), "{verification}");
@@ -92,7 +92,7 @@ async fn ring_with_wrong_replica(environment: &[(&str, &str)]) -> (Vec<TestNode>
     (nodes, token)
 }
 
-async fn state_hashes(node: &TestNode, token: &str) -> Vec<Value> {
+pub(crate) async fn state_hashes(node: &TestNode, token: &str) -> Vec<Value> {
     let path = "/api/v1/ring/hashes";
     let (_, hashes) = node.send(Method::GET, path, Some(token), "").await;
     let groups = hashes["groups"].as_array().into_iter().flatten();
@@ -100,7 +100,7 @@ async fn state_hashes(node: &TestNode, token: &str) -> Vec<Value> {
 }
 
 /// Waits until the first node has the state of the second, and then reads it from the first alone.
-async fn wait_for_replacement(mut nodes: Vec<TestNode>, token: &str) {
+pub(crate) async fn wait_for_replacement(mut nodes: Vec<TestNode>, token: &str) {
     wait_long_for(async || {
         let repaired = state_hashes(&nodes[0], token).await;
         ensure!(repaired.len() == PARTITIONS as usize);

@@ -31,6 +31,11 @@ pub(super) async fn open_partitions(
         late_age_ms_max: 2_000,
         round_interval_ms: 1_000,
         durable_index_age_ms_max: 2_000,
+        snapshot_bytes_per_second_max: if host.has_slow_copies {
+            32 << 10
+        } else {
+            32 << 20
+        },
         ..PartitionOptions::default()
     };
     let deps = ringtail_partition::PartitionDeps {

@@ -3,12 +3,19 @@
 use std::{path::Path, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
-use ringtail_log::{LogDriver, LogOptions, SegmentLog};
-use ringtail_proto::NodeId;
+use ringtail_checkpoint::CheckpointStore as _;
+use ringtail_log::{LogDriver, LogOptions, SegmentLog, replace_log};
+use ringtail_membership::collect_promises;
+use ringtail_metadata::{METADATA_GROUP, MetadataMachine};
+use ringtail_partition::StoredPartition;
 use ringtail_raft::{PeerTransport, RaftNode, RaftOptions, SnapshotStaging, TailLimits};
 use tokio::{task::JoinHandle, time::sleep};
 
-use crate::{host::SimHost, peers::SimPeers, ring::SimRing};
+use crate::{
+    host::{SimHost, SimIdentity},
+    peers::SimPeers,
+    ring::SimRing,
+};
 
 /// The interval at which the writer checks a full disk for free space.
 const SPACE_RETRY_INTERVAL: Duration = Duration::from_millis(250);
@@ -19,26 +26,48 @@ const TAIL: TailLimits = TailLimits {
     log_bytes_max: u64::MAX,
 };
 
-pub(super) fn start_raft(
+pub(super) async fn start_raft(
     ring: &SimRing,
     host: &Arc<SimHost>,
-    node: NodeId,
+    identity: &SimIdentity,
     peers: &SimPeers,
 ) -> anyhow::Result<(Arc<RaftNode>, JoinHandle<()>)> {
-    let disk = Arc::new(host.disk());
+    let (node, disk, directory) = (identity.node, Arc::new(host.disk()), Path::new("/log"));
     let options = LogOptions {
         segment_bytes_max: SEGMENT_BYTES_MAX,
         ..LogOptions::default()
     };
-    let (log, driver, report) = SegmentLog::open_driven(disk.clone(), Path::new("/log"), options)
-        .context("cannot open the log")?;
+    let staging = SnapshotStaging::open(disk.clone(), Path::new("/snapshots"))?;
+    let open = || SegmentLog::open_driven(disk.clone(), directory, options.clone());
+    let intact = match open() {
+        Err(error) if error.is_damage() => None,
+        Ok((log, ..)) if has_lost_rows(host, &log, &staging).await? => None,
+        opened => Some(opened.context("cannot open the log")?),
+    };
+    let (log, driver, report) = match intact {
+        Some(opened) => opened,
+        None => {
+            let mut addresses = MetadataMachine::open(Arc::new(host.store.clone()))?
+                .view()
+                .peer_addresses();
+            addresses.extend(identity.peers.clone());
+            let connect = |addresses: &_| {
+                peers.set_addresses(addresses);
+                Ok(peers.channels())
+            };
+            let promises = collect_promises(node, connect, addresses).await?;
+            replace_log(&*disk, directory, &options, &promises)?;
+            ring.record(format!("node {node} replaces its log"));
+            open()?
+        }
+    };
     if report.torn_tail.is_some() {
         ring.record(format!("node {node} truncates a torn tail"));
     }
     let writing = tokio::spawn(drive(driver, Arc::clone(host)));
     let transport = PeerTransport {
         channels: peers.channels(),
-        staging: Some(SnapshotStaging::open(disk, Path::new("/snapshots"))?),
+        staging: Some(staging),
     };
     let options = ring.bug.fault().raft_options(RaftOptions {
         tail: TAIL,
@@ -48,8 +77,31 @@ pub(super) fn start_raft(
     Ok((Arc::new(raft), writing))
 }
 
+async fn has_lost_rows(
+    host: &SimHost,
+    log: &Arc<SegmentLog>,
+    staging: &SnapshotStaging,
+) -> anyhow::Result<bool> {
+    for group in log.groups() {
+        let durable_index = if group == METADATA_GROUP {
+            MetadataMachine::open(Arc::new(host.store.clone()))?
+                .current_durable_index()
+                .position
+        } else {
+            StoredPartition::load(group, host.store.group(group)?.snapshot())?.durable_index()
+        };
+        if staging
+            .is_state_missing(&log.group(group), durable_index)
+            .await?
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Drives the log with the disk's latency for each write and sync. A full disk accepts no writes.
-async fn drive(driver: LogDriver, host: Arc<SimHost>) {
+pub(crate) async fn drive(driver: LogDriver, host: Arc<SimHost>) {
     let mut driver = driver;
     loop {
         driver.waiting().await;

@@ -3,13 +3,14 @@
 use std::{sync::Arc, time::Duration};
 
 use ringtail_metadata::Metadata;
-use ringtail_proto::wire::peer::ring_server::RingServer;
+use ringtail_proto::wire::peer::{look_server::LookServer, ring_server::RingServer};
 use ringtail_raft::RaftNode;
 use ringtail_router::{EventsService, Router};
 use tokio::task::JoinHandle;
 use tonic::{Status, service::Routes, transport::Server};
 
 use crate::{
+    look_service::SimLookService,
     network::{SimRemoteAddress, listen},
     ring::SimRing,
     ring_service::SimRingService,
@@ -37,6 +38,11 @@ pub(super) fn routes(
     Routes::new(raft.service())
         .add_service(RingServer::new(SimRingService(metadata.clone())))
         .add_service(events)
+        .add_service(LookServer::new(SimLookService {
+            ring: Arc::clone(ring),
+            log: Arc::clone(raft.log()),
+            metadata: metadata.clone(),
+        }))
 }
 
 /// Serves until the task is aborted.

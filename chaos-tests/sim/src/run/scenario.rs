@@ -109,6 +109,7 @@ impl SimScenario {
         }
         if checks.wait_until_quiescent().await {
             checks.check_replicas().await;
+            checks.check_backup().await;
         }
     }
 

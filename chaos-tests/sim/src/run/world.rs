@@ -9,6 +9,7 @@ use std::{
 };
 
 use anyhow::{anyhow, bail};
+use ringtail_proto::UnixMillis;
 use tokio::sync::{mpsc, watch};
 use turmoil::Sim;
 
@@ -19,6 +20,7 @@ use super::{
 use crate::{
     SimBug,
     clock::EPOCH_MS,
+    damage,
     host::SimHost,
     node,
     plan::{FaultPlan, LATE_NODE, NODES, SimFault},
@@ -152,7 +154,7 @@ impl SimWorld<'_> {
     }
 
     fn add(&mut self, number: u64) {
-        let host = SimHost::new(number, self.seed);
+        let host = SimHost::new(number, self.seed, self.scenario.plan.has_slow_copies);
         if self.ring.bug == SimBug::LyingDisk {
             host.lie_about_syncs();
         }
@@ -220,6 +222,16 @@ impl SimWorld<'_> {
             | SimFault::Heal(..)
             | SimFault::Delay(..) => {}
             SimFault::Skew(node, ms) => self.with_host(node, |host| host.clock.set_skew_ms(ms)),
+            SimFault::JumpClock(node, days) => {
+                self.with_host(node, |host| host.clock.set_jump_ms(days * UnixMillis::DAY))
+            }
+            SimFault::DamageLog(node, seed) => {
+                self.with_host(node, |host| damage::log(&self.ring, host, seed))
+            }
+            SimFault::DamageFiles(node, seed) => self.with_host(node, |host| {
+                damage::spool_and_snapshots(&self.ring, host, seed)
+            }),
+            SimFault::LoseStore(node) => self.with_host(node, damage::store),
             SimFault::FailSyncs(node) => self.with_host(node, |host| host.disk().fail_syncs()),
             SimFault::SlowDisk(node, us) => self.with_host(node, |host| host.set_sync_us(us)),
             SimFault::FillDisk(node) => self.with_host(node, |host| host.set_full(true)),

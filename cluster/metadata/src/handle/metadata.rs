@@ -389,6 +389,12 @@ impl Metadata {
             .map_err(from_raft)
     }
 
+    /// Returns the time of the last entry that this node has applied.
+    #[must_use]
+    pub fn applied_time(&self) -> UnixMillis {
+        self.machine.applied_time()
+    }
+
     /// Returns the metadata as applied on this node.
     #[must_use]
     pub fn view(&self) -> Arc<MetadataView> {

@@ -347,6 +347,8 @@ pub enum MetadataCommand {
         /// The time of the deletion. The command is rejected if the site has been restored since.
         deleted_at: UnixMillis,
     },
+    /// Sets the metadata's time back, after a wrong clock has moved it into the future.
+    ResetTime { to: UnixMillis },
 }
 
 impl MetadataCommand {
@@ -410,6 +412,7 @@ impl MetadataCommand {
             Self::DeleteSiteRestorably { .. }
             | Self::RestoreSite { .. }
             | Self::PurgeDeletedSite { .. } => Feature::RestorableSites,
+            Self::ResetTime { .. } => Feature::TimeReset,
             _ => return None,
         })
     }
@@ -447,6 +450,7 @@ impl MetadataCommand {
             | Self::ExpireVisits { .. }
             | Self::DeleteSiteRestorably { .. }
             | Self::RestoreSite { .. }
+            | Self::ResetTime { .. }
             | Self::ConfirmGroupConverged { .. } => true,
             Self::AddSite { .. }
             | Self::PurgeDeletedSite { .. }
@@ -649,6 +653,7 @@ impl fmt::Display for MetadataCommand {
             Self::DeleteSiteRestorably { site, .. } => {
                 write!(formatter, "delete site {site} restorably")
             }
+            Self::ResetTime { .. } => formatter.write_str("set the time back"),
             Self::RestoreSite { site } => write!(formatter, "restore site {site}"),
             Self::PurgeDeletedSite { site, .. } => write!(formatter, "purge deleted site {site}"),
             Self::ExpireVisits { site } => {

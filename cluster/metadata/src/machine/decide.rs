@@ -180,6 +180,10 @@ pub(crate) fn decide(
             rules.delete_site_restorably(site, placeholder)
         }
         MetadataCommand::RestoreSite { site } => rules.restore_site(site),
+        MetadataCommand::ResetTime { to } => {
+            head.at = head.at.min(to);
+            Decision::unchanged(CommandOutcome::Done)
+        }
         MetadataCommand::PurgeDeletedSite { site, deleted_at } => {
             rules.purge_deleted_site(site, deleted_at)
         }

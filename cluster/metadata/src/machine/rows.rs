@@ -79,7 +79,7 @@ pub(crate) struct Head {
     /// The audit log holds the records `audit_first..audit_next`, except those that their site has evicted.
     pub(crate) audit_first: u64,
     pub(crate) audit_next: u64,
-    /// The time of the last entry, which never decreases.
+    /// The time of the last entry, which only a reset decreases.
     pub(crate) at: UnixMillis,
 }
 

@@ -101,14 +101,23 @@ impl SnapshotSink for MetadataSnapshotSink {
         let finish = move || {
             let mut apply_state = shared.apply_state.lock();
             replacement.finish().map_err(store_error)?;
-            let (received, view) = ApplyState::open(&*shared.store)?;
-            let (durable_index, index) = (received.durable_index(), received.index());
-            *apply_state = received;
-            shared.view.replace_with(view);
-            shared.applied.send_replace(index);
-            Ok(durable_index)
+            shared.reload(&mut apply_state)
         };
         blocking(finish).await
+    }
+}
+
+impl MachineState {
+    /// Loads the state after all rows were replaced, and returns its position.
+    pub(crate) fn reload(
+        &self,
+        apply_state: &mut ApplyState,
+    ) -> Result<DurableIndex, MetadataError> {
+        let (loaded, view) = ApplyState::open(&*self.store)?;
+        *apply_state = loaded;
+        self.view.replace_with(view);
+        self.applied.send_replace(apply_state.index());
+        Ok(apply_state.durable_index())
     }
 }
 

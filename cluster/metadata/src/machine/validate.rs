@@ -144,6 +144,7 @@ pub(crate) fn validate(command: &MetadataCommand) -> Result<(), MetadataError> {
         | MetadataCommand::DeleteSite { .. }
         | MetadataCommand::DeleteSiteRestorably { .. }
         | MetadataCommand::RestoreSite { .. }
+| MetadataCommand::ResetTime { .. }
         | MetadataCommand::PurgeDeletedSite { .. }
         | MetadataCommand::ExpireVisits { .. }
         | MetadataCommand::ActivateErasure { .. }

@@ -60,7 +60,10 @@ impl Partition {
             progress.positions.record(position);
             progress.applied = Some(position);
         }
-        progress.leader_time = progress.leader_time.max(batch.leader_time);
+        progress.leader_time = match batch.history {
+            Some(HistoryCommand::TimeReset(time)) => time,
+            _ => progress.leader_time.max(batch.leader_time),
+        };
         for (index, membership) in batch.memberships {
             progress.memberships.record(index, membership);
         }

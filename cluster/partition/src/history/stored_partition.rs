@@ -10,7 +10,10 @@ use ringtail_raft::{CommittedEntry, EntryBody, LogPosition};
 use crate::{
     error::PartitionError,
     machine::SiteMachine,
-    rows::{durable_index_row::DurableIndexRow, group_history::GroupHistory},
+    rows::{
+        durable_index_row::DurableIndexRow,
+        group_history::{GroupHistory, HistoryCommand},
+    },
     site::entry::DecodedEntry,
 };
 
@@ -20,7 +23,7 @@ pub struct StoredPartition {
     rows: Arc<dyn GroupSnapshot>,
     durable_index: Option<LogPosition>,
     leader_time: UnixMillis,
-    history: GroupHistory,
+    pub(crate) history: GroupHistory,
 }
 
 impl StoredPartition {
@@ -59,8 +62,10 @@ impl StoredPartition {
             return Ok(());
         };
         self.leader_time = self.leader_time.max(decoded.at.leader_time);
-        if let Some(command) = decoded.history_command() {
-            self.history.apply(entry.position, &command);
+        match decoded.history_command() {
+            Some(HistoryCommand::TimeReset(time)) => self.leader_time = time,
+            Some(command) => _ = self.history.apply(entry.position, &command),
+            None => {}
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use ringtail_checkpoint::{GroupBatch, GroupKey, GroupSnapshot};
 use ringtail_proto::{
-    GroupId, LogIndex, SiteId,
+    GroupId, LogIndex, SiteId, UnixMillis,
     stored::{ArchiveChange, GenerationCommand},
 };
 use ringtail_raft::LogPosition;
@@ -32,6 +32,8 @@ pub(crate) enum HistoryCommand {
     Generation(GenerationCommand),
     /// The mirror has all row changes made by entries up to this index.
     Mirrored(LogIndex),
+    /// The group's time returns to this one.
+    TimeReset(UnixMillis),
 }
 
 /// The replicated archive manifest and generation list of a group.
@@ -76,7 +78,7 @@ impl GroupHistory {
         let changes = match command {
             HistoryCommand::Archive(change) => self.manifest.apply(at.term, change),
             HistoryCommand::Generation(command) => self.generations.apply(at.index, command),
-            HistoryCommand::Mirrored(_) => None,
+            HistoryCommand::Mirrored(_) | HistoryCommand::TimeReset(_) => None,
         };
         let Some(changes) = changes else {
             return false;

@@ -62,6 +62,9 @@ impl DecodedEntry {
             PartitionEntryBody::Generation(command) => {
                 Some(HistoryCommand::Generation(command.clone()))
             }
+            PartitionEntryBody::TimeReset(_) => {
+                Some(HistoryCommand::TimeReset(self.at.leader_time))
+            }
             // Leaders of older versions wrote the mirror in a format that this version does not read.
             PartitionEntryBody::Mirrored(mirrored) => mirrored
                 .is_plain
@@ -77,6 +80,7 @@ impl DecodedEntry {
             PartitionEntryBody::Site(_) => 1,
             PartitionEntryBody::Archive(_)
             | PartitionEntryBody::Generation(_)
+            | PartitionEntryBody::TimeReset(_)
             | PartitionEntryBody::Mirrored(_) => 0,
         };
         (0..count).map(|position| {
@@ -106,6 +110,7 @@ impl Slice {
             PartitionEntryBody::Site(command) => SiteChange::Command(command),
             PartitionEntryBody::Archive(_)
             | PartitionEntryBody::Generation(_)
+            | PartitionEntryBody::TimeReset(_)
             | PartitionEntryBody::Mirrored(_) => {
                 unreachable!("a history entry has no slices")
             }
@@ -181,6 +186,7 @@ pub(crate) fn decode_body(
         }),
         PartitionEntryBody::Archive(_)
         | PartitionEntryBody::Generation(_)
+        | PartitionEntryBody::TimeReset(_)
         | PartitionEntryBody::Mirrored(_) => None,
     }))
 }

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ringtail_log::Disk;
+use ringtail_log::{Disk, GroupLog};
 use ringtail_proto::GroupId;
 use ringtail_runtime::spawn_blocking;
 
@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 use super::prefetch::{PrefetchedRows, Prefetcher};
 use super::staged_file::{PartHash, PartialFile, StagedWriter};
 use super::{SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotPrefetch, StagedFile};
+use crate::machine::LogPosition;
 
 /// A directory for incoming snapshots.
 #[derive(Clone)]
@@ -185,6 +186,19 @@ impl SnapshotStaging {
             }
         })
         .await?
+    }
+
+    /// Returns true if a group's log has purged entries that neither its rows nor a received snapshot include.
+    ///
+    /// # Errors
+    /// Fails if the directory cannot be read.
+    pub async fn is_state_missing(
+        &self,
+        log: &GroupLog,
+        durable_index: Option<LogPosition>,
+    ) -> io::Result<bool> {
+        let is_behind = durable_index.map(|it| it.index) < log.purged().map(|it| it.index);
+        Ok(is_behind && self.leftover(log.group()).await?.is_none())
     }
 
     /// Deletes a snapshot file that is installed or no longer needed.

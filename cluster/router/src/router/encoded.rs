@@ -109,8 +109,8 @@ impl Router {
         match decoded.body {
             None => Err(rejected("the entry has no body".to_owned())),
             Some(Body::Site(command)) => check_site(command.site).map(|()| 0),
-            Some(Body::Archive(_) | Body::Mirrored(_) | Body::Generation(_)) => Err(rejected(
-                "archive, mirror and generation entries are written only by the group's own background jobs".to_owned(),
+            Some(Body::Archive(_) | Body::Mirrored(_) | Body::TimeReset(_) | Body::Generation(_)) => Err(rejected(
+                "archive, mirror, generation and time entries are written only by the group's own background jobs".to_owned(),
             )),
             Some(Body::Events(batch)) => {
                 let mut events = 0;

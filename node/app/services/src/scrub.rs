@@ -1,5 +1,5 @@
 //! The scrub, which finds damage while other copies still exist. It reads a node's log, store and local archive, and
-//! compares the replicas of each partition.
+//! compares the replicas of each group.
 //!
 //! The store, the log and the archive record a failed read, and their repair starts from there. A replica that differs
 //! from the majority is marked as damaged.
@@ -8,12 +8,14 @@ mod comparison;
 mod files;
 mod log_repair;
 mod lost_files;
+mod metadata;
 mod peer_service;
+mod store_repair;
 mod throttle;
 mod verdict;
 mod verification;
 
-use std::{sync::Arc, time::Duration};
+use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use ringtail_api_model::VerificationDocument;
@@ -22,6 +24,7 @@ use ringtail_proto::{GroupId, NodeId, SiteId};
 use ringtail_runtime::JobRunner;
 use tokio::time::sleep;
 
+pub use self::store_repair::{remove_directory, sites_of_group};
 use self::throttle::Throttle;
 use crate::{ServiceDeps, ring::ClusterPoller};
 
@@ -49,8 +52,10 @@ pub struct ScrubService {
 }
 
 impl ScrubService {
-    /// Starts the scrub, unless it is disabled, and the repair of the log.
-    pub fn start(&self, jobs: &mut JobRunner, options: ScrubOptions) {
+    /// Starts the scrub, unless it is disabled, and the repairs of the log and the store. Those may create and delete
+    /// the directory `scratch`.
+    pub fn start(&self, jobs: &mut JobRunner, options: ScrubOptions, scratch: PathBuf) {
+        jobs.spawn("store repair", self.clone().repair_store(scratch));
         jobs.spawn("log repair", log_repair::run(self.deps.clone()));
         if options.percent > 0 {
             jobs.spawn("scrub", self.clone().run(options));
@@ -61,8 +66,11 @@ impl ScrubService {
         let throttle = &mut Throttle::new(options.percent);
         // No checksum covers all of the store's journal, and only a start reads it.
         sleep(START_DELAY).await;
-        for group in self.deps.partitions.hosted() {
-            if self.voters(group).len() > 1 {
+        for group in [METADATA_GROUP]
+            .into_iter()
+            .chain(self.deps.partitions.hosted())
+        {
+            if self.compared_nodes(group).len() > 1 {
                 self.compare_in_background(group, throttle).await;
             }
         }
@@ -93,7 +101,7 @@ impl ScrubService {
                 .site_faults(node)
                 .differing
                 .contains(&group);
-            if group != METADATA_GROUP && (partitions.is_leader(group) || has_differed) {
+            if has_differed || self.deps.raft.group(group).is_some_and(|it| it.is_leader()) {
                 self.compare_in_background(group, throttle).await;
             }
         }
@@ -109,19 +117,27 @@ impl ScrubService {
         }
     }
 
-    fn voters(&self, group: GroupId) -> Vec<NodeId> {
-        let placement = self.deps.metadata.view().placement();
-        let voters = placement.get(&group).map(|it| it.voters.clone());
-        voters.unwrap_or_default()
+    /// Returns the nodes whose replicas are compared. Every active node answers from its own metadata.
+    fn compared_nodes(&self, group: GroupId) -> Vec<NodeId> {
+        let view = self.deps.metadata.view();
+        let voters = view.placement().get(&group).map(|it| it.voters.clone());
+        let mut nodes = voters.unwrap_or_default();
+        if group == METADATA_GROUP {
+            nodes.extend(
+                view.nodes()
+                    .iter()
+                    .filter(|it| it.is_active())
+                    .map(|it| it.id),
+            );
+            nodes.sort_unstable();
+            nodes.dedup();
+        }
+        nodes
     }
 
     /// Returns the sites of a group, in order.
     fn sites_of(&self, group: GroupId) -> Vec<SiteId> {
-        let (slots, mut sites) = (self.deps.partitions.slots(), Vec::new());
-        self.deps.metadata.view().for_each_site(|site| {
-            sites.extend(Some(site.id).filter(|site| slots.group_of(*site) == group));
-        });
-        sites.sort_unstable();
-        sites
+        let sites = sites_of_group(&self.deps.metadata.view(), group);
+        sites.into_iter().map(|(site, _)| site).collect()
     }
 }

@@ -12,6 +12,7 @@ use ringtail_partition::{
 };
 use ringtail_proto::{
     HourStart, LogIndex, RowReader, RowWrite, SiteGeneration, SiteId, Verdict, VisitPart,
+    stored::SiteErasure,
 };
 
 use crate::shared_rules::shared_rules;
@@ -98,6 +99,10 @@ impl SiteMachineState for AggregatedSite {
 
     fn skip_poisoned(&mut self, at: ApplyAt) {
         self.0.skip_poisoned(at.index, at.leader_time);
+    }
+
+    fn presume_erased(&mut self, erasure: &SiteErasure) {
+        self.0.presume_erased(erasure);
     }
 
     fn dirty_state(&self) -> DirtyState {

@@ -2,7 +2,7 @@
 
 use std::{net::TcpListener, sync::Arc, time::Duration};
 
-use ringtail_checkpoint::{CheckpointStore, EmbeddedStore};
+use ringtail_checkpoint::CheckpointStore;
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_membership::{
     MembershipGuard, bootstrap, check_advertised, check_feature_level, check_recorded_time,
@@ -11,13 +11,19 @@ use ringtail_membership::{
     wait_for_metadata,
 };
 use ringtail_metadata::{
-    Actor, ClusterId, METADATA_GROUP, Metadata, MetadataDeps, MetadataMachine, NodeInfo, RingLink,
+    Actor, METADATA_GROUP, Metadata, MetadataDeps, MetadataMachine, NodeInfo, RingLink,
 };
 use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_proto::UnixMillis;
 use ringtail_raft::{Channels, PeerTransport, RaftNode, RaftOptions, SnapshotStaging, TailLimits};
 use ringtail_runtime::Clock;
+use ringtail_services::archive::ArchiveService;
 
+use super::{
+    log::{LogOpener, channels},
+    store::{FoundStore, OpenStore, check_cluster},
+    store_replacement::{StoreReplacement, remove_leftovers},
+};
 use crate::{
     config::Config,
     exit::{ExitError, exit_error},
@@ -44,7 +50,7 @@ impl CoreServices {
     pub(super) async fn open(
         config: &Config,
         data: &DataDirectory,
-        is_archived: bool,
+        archive: &ArchiveService,
         clock: Arc<dyn Clock>,
     ) -> Result<Self, ExitError> {
         let fault = InjectedFault::from_env()?;
@@ -53,25 +59,21 @@ impl CoreServices {
             .set(credentials.expires_unix_seconds() as f64);
         let peers = Peers::new(&credentials).map_err(ExitError::damaged)?;
         peers.cache_lookups_in(data.resolved_addresses());
-        let store = open_store(config, data)?;
-        let machine = MetadataMachine::open(Arc::clone(&store)).map_err(ExitError::damaged)?;
-        let known = match machine.view().peer_addresses() {
-            known if known.is_empty() => data.peers().map_err(exit_error)?,
-            known => known,
-        };
-        peers.set_addresses(&known).map_err(ExitError::damaged)?;
         let membership_guard = Arc::new(MembershipGuard::open(data).map_err(exit_error)?);
-        // Check this before opening the log, so that a rejected start changes nothing.
-        membership_guard
-            .check_at_startup(&peers, &machine.view())
-            .await
-            .map_err(exit_error)?;
-        let log_options = LogOptions {
-            keeps_purged: !is_archived,
-            ..config.memory_limit().log_options(config.partitions)
+        let staging = SnapshotStaging::open(Arc::new(LocalDisk), &data.snapshots())
+            .map_err(ExitError::damaged)?;
+        let opener = LogOpener {
+            data,
+            options: LogOptions {
+                keeps_purged: !archive.is_enabled(),
+                ..config.memory_limit().log_options(config.partitions)
+            },
+            peers: &peers,
         };
-        let log = super::log::open(data, log_options, &peers, known).await?;
-        let raft = start_raft(config, data, &peers, log, fault)?;
+        let (store, log) =
+            open_storage(config, &opener, &membership_guard, &staging, archive).await?;
+        let (store, machine) = store.accept(data);
+        let raft = start_raft(config, data, &peers, log, staging, fault)?;
         check_recorded_time(data.path(), &*clock);
         let metadata = open_metadata(&raft, machine, &peers, &clock).await?;
         Ok(Self {
@@ -109,7 +111,7 @@ impl CoreServices {
             .map_err(exit_error)?;
         check_feature_level(&metadata.view(), node_info.feature_level).map_err(exit_error)?;
         self.check_address(node_info)?;
-        self.check_cluster(data)
+        check_cluster(data, &metadata.view())
     }
 
     /// Fails if the ring has other members and they cannot connect to this node's address.
@@ -124,23 +126,6 @@ impl CoreServices {
         }
     }
 
-    /// Fails if the store and the identity belong to different rings.
-    fn check_cluster(&self, data: &DataDirectory) -> Result<(), ExitError> {
-        let cluster = ClusterId(self.identity.cluster.as_u128());
-        let found = self.metadata.view().cluster();
-        let Some(found) = found.filter(|found| found.id != cluster) else {
-            return Ok(());
-        };
-        let message = format!(
-            "{} belongs to cluster {}, but its store belongs to cluster {}; files of two data directories \
-             were mixed",
-            data.path().display(),
-            cluster,
-            found.id
-        );
-        Err(ExitError::damaged(message))
-    }
-
     /// Returns the lookup of gRPC channels to peers.
     pub(super) fn channels(&self) -> Channels {
         channels(&self.peers)
@@ -152,12 +137,12 @@ fn start_raft(
     data: &DataDirectory,
     peers: &Peers,
     log: Arc<SegmentLog>,
+    staging: SnapshotStaging,
     fault: InjectedFault,
 ) -> Result<Arc<RaftNode>, ExitError> {
-    let disk = Arc::new(LocalDisk);
     let transport = PeerTransport {
         channels: channels(peers),
-        staging: Some(SnapshotStaging::open(disk, &data.snapshots()).map_err(ExitError::damaged)?),
+        staging: Some(staging),
     };
     let options = fault.raft_options(RaftOptions {
         tail: TailLimits {
@@ -170,18 +155,44 @@ fn start_raft(
     Ok(Arc::new(raft))
 }
 
-fn channels(peers: &Peers) -> Channels {
-    let peers = peers.clone();
-    Arc::new(move |node| peers.channel(node))
-}
-
-fn open_store(
+/// Opens the store and the log, and replaces them if they are damaged.
+async fn open_storage(
     config: &Config,
-    data: &DataDirectory,
-) -> Result<Arc<dyn CheckpointStore>, ExitError> {
+    opener: &LogOpener<'_>,
+    membership_guard: &MembershipGuard,
+    staging: &SnapshotStaging,
+    archive: &ArchiveService,
+) -> Result<(OpenStore, Arc<SegmentLog>), ExitError> {
+    let (data, peers) = (opener.data, opener.peers);
     let options = config.memory_limit().store_options(config.partitions);
-    let store = EmbeddedStore::open(&data.store(), options).map_err(ExitError::damaged)?;
-    Ok(Arc::new(store))
+    let found = FoundStore::open(data, options.clone())?;
+    let view = match &found {
+        FoundStore::Open(open) => open.machine.view(),
+        FoundStore::Damaged(damage) => StoreReplacement::prepare(data, damage)?.view(),
+    };
+    let known = match view.peer_addresses() {
+        known if known.is_empty() => data.peers().map_err(exit_error)?,
+        known => known,
+    };
+    peers.set_addresses(&known).map_err(ExitError::damaged)?;
+    // Check this before opening the log, so that a rejected start changes nothing.
+    membership_guard
+        .check_at_startup(peers, &view)
+        .await
+        .map_err(exit_error)?;
+    let log = opener.open(known).await?;
+    remove_leftovers(data)?;
+    let replacement = match found.check(data.identity.node, &log, staging).await? {
+        FoundStore::Open(open) => return Ok((open, log)),
+        FoundStore::Damaged(damage) => StoreReplacement::prepare(data, &damage)?,
+    };
+    let log = replacement
+        .run(opener, log, options.clone(), archive)
+        .await?;
+    match FoundStore::open(data, options)? {
+        FoundStore::Open(open) => Ok((open, log)),
+        FoundStore::Damaged(damage) => Err(ExitError::damaged(damage)),
+    }
 }
 
 async fn open_metadata(

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ringtail_log::LocalDisk;
 use ringtail_membership::{
-    DiscardedReplicas, OrphanedGroups, ReplicaManager,
+    DiscardedReplicas, OrphanedGroups, ReplicaManager, SuspendedReplicas,
     data_directory::{BOOTSTRAP_NODE, DataDirectory},
 };
 use ringtail_partition::{ArbiterSpawner, LogSource, PartitionOptions, Partitions, SharedLog};
@@ -50,6 +50,7 @@ impl PartitionServices {
             log_factory: Arc::new(move |log| fault.replicated_log(log)),
             orphaned: OrphanedGroups::all(partitions.slots()),
             discarded: DiscardedReplicas::default(),
+            suspended: SuspendedReplicas::default(),
         });
         let (router, leader_watchers) = start_router(config, data, core, &replica_manager).await?;
         Ok(Self {

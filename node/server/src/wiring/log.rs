@@ -2,40 +2,78 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ringtail_log::{LocalDisk, LogError, LogOptions, SegmentLog, replace_log};
-use ringtail_membership::{collect_promises, data_directory::DataDirectory};
+use ringtail_log::{LocalDisk, LogError, LogOptions, Promises, SegmentLog, replace_log};
+use ringtail_membership::{
+    MembershipError, MembershipErrorKind, collect_promises, data_directory::DataDirectory,
+};
 use ringtail_peers::Peers;
-use ringtail_proto::NodeId;
+use ringtail_proto::{GroupId, NodeId};
+use ringtail_raft::Channels;
 
 use crate::exit::{ExitError, exit_error};
 
-/// Opens the log. A damaged log is left unchanged unless the other nodes have all of its entries.
-pub(super) async fn open(
-    data: &DataDirectory,
-    options: LogOptions,
-    peers: &Peers,
-    addresses: BTreeMap<NodeId, String>,
-) -> Result<Arc<SegmentLog>, ExitError> {
-    let damage = match open_existing(data, &options) {
-        Err(error) if error.is_damage() => error,
-        opened => return opened.map_err(ExitError::damaged),
-    };
-    tracing::error!(error = %damage, "the log is damaged; checking whether other nodes have its entries");
-    let is_single_node = peers.nodes().is_empty();
-    let collected = collect_promises(data.identity.node, peers, addresses).await;
-    let promises = collected.map_err(|mut error| {
-        let advice = match damage {
-            LogError::LostEnd { .. } if is_single_node => {
-                "; on a single node, restore a backup, or delete log/end in the data directory to accept the loss"
-            }
-            _ => "",
+/// Returns the lookup of gRPC channels to peers.
+pub(super) fn channels(peers: &Peers) -> Channels {
+    let peers = peers.clone();
+    Arc::new(move |node| peers.channel(node))
+}
+
+/// Opens or replaces the log of a data directory.
+pub(super) struct LogOpener<'a> {
+    pub(super) data: &'a DataDirectory,
+    pub(super) options: LogOptions,
+    pub(super) peers: &'a Peers,
+}
+
+impl LogOpener<'_> {
+    /// Opens the log. A damaged log is left unchanged unless the other nodes have all of its entries.
+    pub(super) async fn open(
+        &self,
+        addresses: BTreeMap<NodeId, String>,
+    ) -> Result<Arc<SegmentLog>, ExitError> {
+        let damage = match open_existing(self.data, &self.options) {
+            Err(error) if error.is_damage() => error,
+            opened => return opened.map_err(ExitError::damaged),
         };
-        error.message = format!("{damage}; {}{advice}", error.message);
-        exit_error(error)
-    })?;
-    replace_log(&LocalDisk, &data.log(), &options, &promises).map_err(ExitError::damaged)?;
-    tracing::warn!("replaced the damaged log; the leaders will send its entries again");
-    open_existing(data, &options).map_err(ExitError::damaged)
+        tracing::error!(error = %damage, "the log is damaged; checking whether other nodes have its entries");
+        let is_single_node = self.peers.nodes().is_empty();
+        let promises = self.collect_promises(addresses).await.map_err(|mut error| {
+            let advice = match damage {
+                LogError::LostEnd { .. } if is_single_node => {
+                    "; on a single node, restore a backup, or delete log/end in the data directory to accept the loss"
+                }
+                _ => "",
+            };
+            error.message = format!("{damage}; {}{advice}", error.message);
+            exit_error(error)
+        })?;
+        self.replace(&promises)
+    }
+
+    pub(super) async fn collect_promises(
+        &self,
+        addresses: BTreeMap<NodeId, String>,
+    ) -> Result<BTreeMap<GroupId, Promises>, MembershipError> {
+        let connect = |addresses: &_| match self.peers.set_addresses(addresses) {
+            Ok(()) => Ok(channels(self.peers)),
+            Err(error) => Err(MembershipError {
+                kind: MembershipErrorKind::Failure,
+                message: error.to_string(),
+            }),
+        };
+        collect_promises(self.data.identity.node, connect, addresses).await
+    }
+
+    /// Replaces the closed log by one without entries.
+    pub(super) fn replace(
+        &self,
+        promises: &BTreeMap<GroupId, Promises>,
+    ) -> Result<Arc<SegmentLog>, ExitError> {
+        replace_log(&LocalDisk, &self.data.log(), &self.options, promises)
+            .map_err(ExitError::damaged)?;
+        tracing::warn!("replaced the log; the leaders will send its entries again");
+        open_existing(self.data, &self.options).map_err(ExitError::damaged)
+    }
 }
 
 fn open_existing(data: &DataDirectory, options: &LogOptions) -> Result<Arc<SegmentLog>, LogError> {

@@ -2,18 +2,20 @@
 
 use std::{
     collections::BTreeSet,
-    ffi::OsString,
     fs::{self, File},
     io::{self, Write as _},
     path::{Path, PathBuf},
 };
 
-use super::{io_error, missing_files};
+use super::{JournalTail, file_check, io_error};
 use crate::StoreError;
 
 /// The file that records the directory's format version.
 const MARKER: &str = "format";
 const MARKER_NEW: &str = "format.new";
+/// The file that marks a store whose writes have failed. A compaction may have met a damaged table, so the next start
+/// reads all rows.
+pub(super) const FAILED: &str = "failed";
 /// The engine's own directory.
 const ENGINE: &str = "engine";
 /// The engine's directory of keyspaces, with one subdirectory each.
@@ -32,8 +34,9 @@ const FORMAT: u32 = 3;
 /// Released binaries write this version once a group's rows were replaced. This binary treats both versions alike.
 const FORMAT_MAX: u32 = 4;
 
-/// Checks the format marker, or writes one in a new directory. Returns the engine's directory.
-pub(super) fn prepare(path: &Path) -> Result<PathBuf, StoreError> {
+/// Checks the format marker, or writes one in a new directory. Returns the engine's directory, and the part of its
+/// journal that it will cut off.
+pub(super) fn prepare(path: &Path) -> Result<(PathBuf, Option<JournalTail>), StoreError> {
     fs::create_dir_all(path).map_err(|error| io_error(&error))?;
     match fs::read_to_string(path.join(MARKER)) {
         Ok(marker) => check_marker(path, &marker)?,
@@ -47,9 +50,9 @@ pub(super) fn prepare(path: &Path) -> Result<PathBuf, StoreError> {
         Err(error) => return Err(io_error(&error)),
     }
     let engine = path.join(ENGINE);
-    missing_files::check(path, &engine)?;
+    let tail = file_check::check(path, &engine)?;
     remove_incomplete_engine(&engine).map_err(|error| io_error(&error))?;
-    Ok(engine)
+    Ok((engine, tail))
 }
 
 /// Makes the directory entries of new keyspaces durable. The engine syncs a keyspace's contents, but not its parent
@@ -60,29 +63,33 @@ pub(super) fn sync_keyspaces(path: &Path) -> Result<(), StoreError> {
     synced.map_err(|error| io_error(&error))
 }
 
-/// Returns the names of the engine's journal files.
-pub(super) fn journals(path: &Path) -> Result<BTreeSet<OsString>, StoreError> {
-    let entries = fs::read_dir(path.join(ENGINE)).map_err(|error| io_error(&error))?;
-    let names = entries.map(|entry| entry.map(|entry| entry.file_name()));
-    let names: io::Result<BTreeSet<OsString>> = names.collect();
-    let mut names = names.map_err(|error| io_error(&error))?;
-    names.retain(|name| name.as_encoded_bytes().ends_with(ENGINE_JOURNAL.as_bytes()));
-    Ok(names)
+/// Returns the numbers of the journal files of a store.
+pub(super) fn journals(path: &Path) -> Result<BTreeSet<u64>, StoreError> {
+    journal_numbers(&path.join(ENGINE)).map_err(|error| io_error(&error))
+}
+
+pub(super) fn journal_numbers(engine: &Path) -> io::Result<BTreeSet<u64>> {
+    let mut numbers = BTreeSet::new();
+    for entry in fs::read_dir(engine)? {
+        let name = entry?.file_name();
+        let number = name
+            .to_str()
+            .and_then(|name| name.strip_suffix(ENGINE_JOURNAL));
+        numbers.extend(number.and_then(|number| number.parse::<u64>().ok()));
+    }
+    Ok(numbers)
+}
+
+pub(super) fn journal_path(engine: &Path, number: u64) -> PathBuf {
+    engine.join(format!("{number}{ENGINE_JOURNAL}"))
 }
 
 /// Replaces the engine's journal with an empty one for the next open. The tables must already hold all rows. After a
 /// failed write or sync the journal may have a gap, and rows after it would be lost. The old files may still be open.
 pub(super) fn reset_journal(engine: &Path) -> io::Result<()> {
     let folder = File::open(engine)?;
-    let mut old = BTreeSet::new();
-    for entry in fs::read_dir(engine)? {
-        let name = entry?.file_name();
-        let number = name
-            .to_str()
-            .and_then(|name| name.strip_suffix(ENGINE_JOURNAL));
-        old.extend(number.and_then(|number| number.parse::<u64>().ok()));
-    }
-    let journal = |number: u64| engine.join(format!("{number}{ENGINE_JOURNAL}"));
+    let old = journal_numbers(engine)?;
+    let journal = |number| journal_path(engine, number);
     // Skip a number, because the engine may be about to create the next journal.
     let new = old.last().map_or(0, |last| last + 2);
     File::create_new(journal(new))?.sync_all()?;

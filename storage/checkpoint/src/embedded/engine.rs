@@ -1,7 +1,7 @@
 //! The engine: one database with a keyspace for each generation of a group's rows.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     path::Path,
     sync::Arc,
     thread,
@@ -184,6 +184,17 @@ impl Engine {
             }
         }
         Ok(())
+    }
+
+    /// Reads all tables, and returns the group and generation of each keyspace in which that fails.
+    pub(super) fn damaged_keyspaces(&self) -> BTreeSet<(GroupId, u64)> {
+        let damaged = self
+            .all_keyspaces()
+            .into_iter()
+            .filter(|it| it.len().is_err());
+        damaged
+            .filter_map(|it| generations::parse_name(it.name()))
+            .collect()
     }
 
     /// Returns all keyspaces. If one is deleted concurrently, its files are deleted with it.

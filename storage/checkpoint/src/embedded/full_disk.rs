@@ -2,6 +2,7 @@
 //! reads continue.
 
 use std::{
+    fs,
     sync::{Weak, atomic::Ordering},
     thread,
     time::{Duration, Instant},
@@ -105,6 +106,8 @@ impl SharedStoreState {
     fn poison_store(&self, failure: StoreError) -> StoreError {
         metrics::counter!("ringtail_checkpoint_write_failures_total").increment(1);
         tracing::error!(error = %failure, "checkpoint: a write failed, the store rejects all further writes");
+        // A disk that has failed may reject this write too, and the error above is the one that matters.
+        let _ = fs::write(self.generations.path().join(directory::FAILED), []);
         let cause = self.poison.get_or_init(|| failure.to_string());
         match failure {
             StoreError::Poisoned { .. } => StoreError::Poisoned {

@@ -11,7 +11,11 @@ use fjall::Readable;
 use ringtail_proto::GroupId;
 use rustix::io::Errno;
 
-use super::{SharedStoreState, engine::KeyspaceView, read_error};
+use super::{
+    SharedStoreState,
+    engine::{Changes, KeyspaceView},
+    read_error,
+};
 use crate::{GroupBatch, GroupKey, GroupSnapshot, GroupStore, RawRow, StoreError};
 
 /// Batches up to this size are accepted while the disk is nearly full, because durable indexes let the log be purged,
@@ -71,7 +75,15 @@ impl GroupStore for EmbeddedGroup {
             shared.check_free_space(&engine)?;
         }
         let keyspace = engine.find(self.group, self.generation)?;
-        shared.write(&engine, &keyspace, batch.into_changes().collect())?;
+        let changes: Changes = batch.into_changes().collect();
+        let named = changes
+            .iter()
+            .take_while(|(key, _)| GroupKey::is_named(key));
+        let named: Changes = named.cloned().collect();
+        shared.write(&engine, &keyspace, changes)?;
+        if let Some(copy) = shared.copy.get() {
+            copy.record(self.group, &named);
+        }
         shared
             .written_bytes
             .fetch_add(value_bytes, Ordering::Relaxed);
@@ -114,7 +126,7 @@ impl EmbeddedSnapshot {
 }
 
 /// Returns false for an error that may pass, such as too many open files.
-fn is_damage(error: &fjall::Error) -> bool {
+pub(super) fn is_damage(error: &fjall::Error) -> bool {
     match error {
         fjall::Error::Io(error) | fjall::Error::Storage(fjall::LsmError::Io(error)) => {
             use io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};

@@ -7,3 +7,4 @@ mod damage;
 mod embedded;
 mod full_disk;
 mod keys;
+mod named_copy;

@@ -3,10 +3,12 @@
 use anyhow::ensure;
 use async_trait::async_trait;
 use rand_chacha::ChaCha8Rng;
-use ringtail_harness::{data_files::files_below, ring_client::CONVERGENCE_TIMEOUT};
+use ringtail_harness::{
+    data_files::files_below, file_damage::FileDamage, ring_client::CONVERGENCE_TIMEOUT,
+};
 use tokio::time::{Instant, sleep};
 
-use super::{RingFault, TestRing, file_damage::FileDamage, pick};
+use super::{RingFault, TestRing, pick};
 use crate::ring::{cluster::POLL_INTERVAL, verification::wait_until_verified};
 
 /// Damages all event files of one node. A verification must find them, and the node must fetch them from the others.

@@ -2,9 +2,9 @@
 
 use async_trait::async_trait;
 use rand_chacha::ChaCha8Rng;
-use ringtail_harness::data_files::newest_segment;
+use ringtail_harness::{data_files::newest_segment, file_damage::FileDamage};
 
-use super::{RingFault, TestRing, file_damage::FileDamage, pick};
+use super::{RingFault, TestRing, pick};
 
 /// Kills a node and damages its newest segment. The node must start again and refill its log from the others.
 pub(super) struct DamagedLog {

@@ -19,7 +19,7 @@ impl TestRing {
         Ok(())
     }
 
-    fn cut_both(&mut self, one: u8, other: u8) -> anyhow::Result<()> {
+    pub(super) fn cut_both(&mut self, one: u8, other: u8) -> anyhow::Result<()> {
         self.cut(one, other)?;
         self.cut(other, one)
     }
@@ -33,7 +33,7 @@ impl TestRing {
         Ok(())
     }
 
-    fn heal_all_links(&mut self) -> anyhow::Result<()> {
+    pub(super) fn heal_all_links(&mut self) -> anyhow::Result<()> {
         while let Some((from, to)) = self.cuts.pop_first() {
             self.network.heal_link(from, to)?;
         }

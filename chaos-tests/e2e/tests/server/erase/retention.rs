@@ -57,7 +57,7 @@ pub(crate) async fn connect(node: &TestNode, token: &str) -> Client {
 }
 
 /// Waits until the SQL tables have `count` events and as many visits.
-pub(super) async fn wait_for_rows(node: &TestNode, token: &str, count: i64) {
+pub(crate) async fn wait_for_rows(node: &TestNode, token: &str, count: i64) {
     let client = connect(node, token).await;
     let sql = "SELECT (SELECT count(*) FROM events) AS e, (SELECT count(*) FROM visits) AS v";
     wait_long_for(async || {

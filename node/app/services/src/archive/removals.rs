@@ -3,7 +3,9 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use ringtail_history::{Removal, RemovalSource, RemovedRows};
+use ringtail_membership::is_clock_settled;
 use ringtail_metadata::{Erasure, MetadataView};
+use ringtail_partition::Partitions;
 use ringtail_proto::{SiteId, UnixMillis};
 
 use super::erased_rows::removal;
@@ -13,6 +15,7 @@ use crate::retention::ExpiredSites;
 pub(super) struct MetadataRemovals {
     pub(super) metadata_view: Arc<MetadataView>,
     pub(super) expired_sites: ExpiredSites,
+    pub(super) partitions: Arc<Partitions>,
 }
 
 impl RemovalSource for MetadataRemovals {
@@ -36,13 +39,16 @@ impl RemovalSource for MetadataRemovals {
 
 impl MetadataRemovals {
     fn site_removals(&self, site: SiteId, open: &[Arc<Erasure>], now: UnixMillis) -> Vec<Removal> {
+        // The group's time may come from a wrong clock.
+        let clock = self.partitions.clock();
+        let now = now.min(clock.now());
         let (view, cutoff) = (&self.metadata_view, |days| retention_cutoff(now, days));
         let deleted_before = self.expired_sites.deleted_before(site, view);
         let expiry = view.expiry_days(site).map(cutoff).zip(deleted_before);
         let expiry = expiry.map(|(one, other)| (Removal::EXPIRY, one.min(other)));
         let truncation = view
             .truncation_days(site)
-            .filter(|_| !self.is_history_needed(site, open));
+            .filter(|_| is_clock_settled(clock) && !self.is_history_needed(site, open));
         let truncation = truncation.map(|days| (Removal::RETENTION, cutoff(days)));
         let retention = expiry
             .into_iter()

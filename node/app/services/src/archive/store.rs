@@ -105,6 +105,14 @@ impl ArchiveService {
         self.archive.borrow().clone()
     }
 
+    /// Returns the archive if one is configured, and opens it now if necessary.
+    pub async fn connected(&self) -> Result<Option<Arc<Archive>>, ArchiveError> {
+        if let (Some(options), None) = (&self.options, self.archive()) {
+            self.connect(options).await?;
+        }
+        Ok(self.archive())
+    }
+
     /// Returns the archiver, once the archive has been opened.
     pub(crate) fn archiver(&self) -> Option<Arc<NodeArchiver>> {
         self.archiver.get().cloned()
@@ -251,6 +259,7 @@ impl ArchiveService {
         let removals = MetadataRemovals {
             metadata_view: metadata.view(),
             expired_sites: self.expired_sites.clone(),
+            partitions: Arc::clone(&partitions),
         };
         jobs.spawn("archive", async move {
             let archive = archive_service.wait_until_open(&location).await;

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use ringtail_membership::{
     ExportFailures, HealthInput, MissingArchiveFiles, PeerHealth, ReplicaFaults, VoterCounts,
+    groups_ahead_of_clock,
 };
 use ringtail_metadata::{
     Metadata, Node, NodeState,
@@ -13,14 +14,11 @@ use ringtail_metadata::{
     },
 };
 use ringtail_partition::Partitions;
-use ringtail_proto::{GroupId, NodeId, UnixMillis};
+use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::{Group, RaftNode};
 use ringtail_router::Router;
 
 use crate::{archive::ArchiveService, backups::BackupAge, mirror::MirrorService};
-
-/// The time by which a group may be ahead of the clock. A leader with a smaller offset has its own alert.
-const TIME_AHEAD_MS_MAX: i64 = 15 * 60_000;
 
 /// Describes the ring from the metadata and the peer connections. It makes no remote calls, so it is fast even if most
 /// nodes are down.
@@ -102,21 +100,10 @@ impl ClusterOverview {
                 .iter()
                 .map(|node| (*node, self.health.node_health.site_faults(*node)))
                 .collect(),
-            ahead_of_clock: self.groups_ahead_of_clock(),
+            ahead_of_clock: groups_ahead_of_clock(&self.metadata, &self.partitions),
             hours_without_backup: self.backup_age.hours_overdue(),
             stopped_by_zone: groups_stopped_by_zone(&nodes, &placement),
         }
-    }
-
-    fn groups_ahead_of_clock(&self) -> BTreeSet<GroupId> {
-        let limit = UnixMillis(self.partitions.clock().now().0 + TIME_AHEAD_MS_MAX);
-        let mut groups = self.partitions.hosted();
-        groups.retain(|group| {
-            self.partitions
-                .leader_time(*group)
-                .is_ok_and(|time| time > limit)
-        });
-        groups
     }
 
     pub(super) fn replica_faults(&self, node: NodeId) -> ReplicaFaults {

@@ -1,4 +1,4 @@
-//! The comparison of a partition's replicas, a few sites at a time. Any node can coordinate it.
+//! The comparison of a group's replicas, a few sites at a time. Any node can coordinate it.
 //!
 //! The coordinator asks every voter to wait for a marker in the log, and the leader, which it asks last, proposes one.
 //! All of them hash the sites as of that entry, while events continue to arrive.
@@ -10,6 +10,7 @@ use futures::{
     future::{BoxFuture, join_all},
 };
 use ringtail_api_model::VerificationFinding;
+use ringtail_metadata::METADATA_GROUP;
 use ringtail_proto::{
     GroupId, NodeId,
     wire::peer::{HashSitesReply, HashSitesRequest, ReportDamageRequest},
@@ -29,7 +30,7 @@ pub(super) const STEP_SITES: usize = 128;
 const ATTEMPTS_MAX: u32 = 3;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// The result of comparing the replicas of a partition.
+/// The result of comparing the replicas of a group.
 #[derive(Default)]
 pub(super) struct Comparison {
     pub(super) differences: Vec<VerificationFinding>,
@@ -46,7 +47,7 @@ struct Round {
 }
 
 impl ScrubService {
-    /// Compares the replicas of a partition, and marks those that a majority contradicts as damaged.
+    /// Compares the replicas of a group, and marks those that a majority contradicts as damaged.
     pub(super) async fn compare(&self, group: GroupId, throttle: &mut Throttle) -> Comparison {
         let finding = |node: Option<NodeId>, text| VerificationFinding {
             node: node.map(|node| node.0),
@@ -100,6 +101,7 @@ impl ScrubService {
         verdict: Verdict,
     ) -> Vec<(Option<NodeId>, String)> {
         let subject = match site {
+            0 if group == METADATA_GROUP => "the metadata".to_owned(),
             0 => "the list of archive files".to_owned(),
             site => format!("site {site}"),
         };
@@ -178,7 +180,7 @@ impl ScrubService {
         skipped: &BTreeMap<NodeId, String>,
         throttle: &mut Throttle,
     ) -> Result<Round, String> {
-        let (status, voters) = (self.poller.poll().await, self.voters(group));
+        let (status, voters) = (self.poller.poll().await, self.compared_nodes(group));
         let Some((leader, look)) = status.leader_of(group) else {
             return Err(status.explain_unknown_leader(group, &voters));
         };

@@ -7,7 +7,7 @@ use ringtail_checkpoint::StoreError;
 use ringtail_metadata::METADATA_GROUP;
 use ringtail_partition::PartitionError;
 use ringtail_proto::{ErrorKind, GroupId, HourStart, SiteGeneration};
-use ringtail_runtime::spawn_background;
+use ringtail_runtime::{spawn_background, spawn_blocking};
 
 use super::{ScrubService, Throttle};
 
@@ -41,6 +41,16 @@ impl ScrubService {
             Ok(()) => self.check_rollups(group, throttle).await,
             Err(error) => vec![error.to_string()],
         };
+        if group == METADATA_GROUP {
+            // Rewriting the copy repairs it, and costs no more than checking it.
+            let store = Arc::clone(&self.deps.store);
+            if let Ok(Err(error)) = throttle
+                .run(spawn_blocking(move || store.rewrite_named_copy()))
+                .await
+            {
+                findings.push(error.to_string());
+            }
+        }
         if reads_archive {
             findings.extend(self.read_objects(group, throttle).await);
         }

@@ -42,7 +42,7 @@ impl ScrubService {
             let unknown = || {
                 format!(
                     "group {group}: {}",
-                    status.explain_unknown_leader(group, &self.voters(group))
+                    status.explain_unknown_leader(group, &self.compared_nodes(group))
                 )
             };
             let leader = status.leader_of(group);

@@ -3,7 +3,12 @@
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::BoxStream};
+use futures::{
+    FutureExt as _, StreamExt as _,
+    future::BoxFuture,
+    stream::{self, BoxStream},
+};
+use ringtail_metadata::METADATA_GROUP;
 use ringtail_partition::{PartitionCopy, ReplicaHash};
 use ringtail_proto::{
     GroupId, LogIndex, NodeId, SiteId,
@@ -22,7 +27,7 @@ use super::{ScrubService, Throttle, comparison::STEP_SITES};
 use crate::ApiError;
 
 /// The time for which a replica waits for the marker. One that lags more is left out.
-const MARKER_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const MARKER_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl ScrubService {
     pub(crate) fn server(self) -> ScrubServer<Self> {
@@ -51,6 +56,11 @@ impl ScrubService {
             )));
         }
         let (partitions, group) = (&self.deps.partitions, GroupId(request.group));
+        if group == METADATA_GROUP {
+            return self
+                .begin_hashing_metadata(LogIndex(request.after_index))
+                .await;
+        }
         let (has_sites, commit) = (!request.sites.is_empty(), self.deps.commit);
         let sites = request.sites.into_iter().map(SiteId).collect();
         let copy = partitions.request_copy(group, LogIndex(request.after_index), sites);
@@ -72,7 +82,9 @@ impl ScrubService {
     }
 
     pub(super) fn mark_damaged(&self, group: GroupId) -> Result<(), Status> {
-        self.deps.partitions.group(group).map_err(ApiError::from)?;
+        if group != METADATA_GROUP {
+            self.deps.partitions.group(group).map_err(ApiError::from)?;
+        }
         tracing::error!(%group, "scrub: the replica differs from the majority");
         self.deps.store.mark_damaged(group);
         Ok(())
@@ -118,7 +130,7 @@ fn hash(copy: PartitionCopy, has_sites: bool, commit: &str) -> peer::HashSitesRe
     }
 }
 
-fn site_hash(site: u64, generation: u32, hash: Option<ReplicaHash>) -> peer::SiteHash {
+pub(super) fn site_hash(site: u64, generation: u32, hash: Option<ReplicaHash>) -> peer::SiteHash {
     let bytes = |hash: Option<[u8; 32]>| hash.map(Bytes::from_owner).unwrap_or_default();
     peer::SiteHash {
         site,
@@ -132,6 +144,7 @@ fn site_hash(site: u64, generation: u32, hash: Option<ReplicaHash>) -> peer::Sit
 #[tonic::async_trait]
 impl Scrub for ScrubService {
     type HashSitesStream = BoxStream<'static, Result<peer::HashSitesReply, Status>>;
+    type ReadMetadataStream = BoxStream<'static, Result<peer::MetadataRow, Status>>;
 
     async fn hash_sites(
         &self,
@@ -139,6 +152,15 @@ impl Scrub for ScrubService {
     ) -> Result<Response<Self::HashSitesStream>, Status> {
         let hashing = self.begin_hashing(request.into_inner()).await?;
         Ok(Response::new(hashing.into_stream().boxed()))
+    }
+
+    async fn read_metadata(
+        &self,
+        _: Request<peer::ReadMetadataRequest>,
+    ) -> Result<Response<Self::ReadMetadataStream>, Status> {
+        let rows = self.intact_metadata().await?.into_iter();
+        let rows = rows.map(|(key, value)| Ok(peer::MetadataRow { key, value }));
+        Ok(Response::new(stream::iter(rows).boxed()))
     }
 
     async fn report_damage(

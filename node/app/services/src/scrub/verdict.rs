@@ -1,4 +1,4 @@
-//! The decision which replicas are wrong, given their hashes at one index.
+//! Decides which replicas are wrong, given their hashes at one index.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -13,7 +13,7 @@ use crate::{ApiError, access::ApiCaller, wire::api_time};
 struct Plan {
     /// Each node with its groups. `None` stands for its log.
     nodes: Vec<(NodeId, Vec<Option<GroupId>>)>,
-    partitions: Vec<GroupId>,
+    groups: Vec<GroupId>,
 }
 
 impl ScrubService {
@@ -27,7 +27,7 @@ impl ScrubService {
             *latest = Some(VerificationDocument {
                 began: api_time(self.deps.clock.now()),
                 finished: None,
-                checks: file_checks + plan.partitions.len(),
+                checks: file_checks + plan.groups.len(),
                 checks_done: 0,
                 findings: Vec::new(),
             });
@@ -61,12 +61,13 @@ impl ScrubService {
             });
         Plan {
             nodes: nodes.collect(),
-            partitions: self
+            groups: self
                 .deps
                 .partitions
                 .slots()
                 .partitions()
                 .into_keys()
+                .chain([METADATA_GROUP])
                 .collect(),
         }
     }
@@ -74,7 +75,7 @@ impl ScrubService {
     async fn verify(self, plan: Plan) {
         let checks = plan.nodes.into_iter();
         join_all(checks.map(|(node, groups)| self.verify_node(node, groups))).await;
-        for group in plan.partitions {
+        for group in plan.groups {
             let comparison = self.compare(group, &mut Throttle::unlimited()).await;
             self.record_check([comparison.differences, comparison.omissions].concat());
         }

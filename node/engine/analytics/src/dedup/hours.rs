@@ -131,6 +131,23 @@ impl Dedup {
         Ok(())
     }
 
+    /// Lets the hours from `leader_time` on receive ids again, and returns the removals of their filters.
+    pub(crate) fn reopen_from(
+        &mut self,
+        leader_time: UnixMillis,
+        rows: &dyn RowReader,
+    ) -> Result<Vec<RowWrite>, StateError> {
+        let mut removals = Vec::new();
+        for (hour, ids) in self.hours.range_mut(utc_hour(leader_time)..) {
+            if let IdHour::Closed(_) = ids {
+                *ids = IdHour::Open(Box::new(OpenHour::load(*hour, rows)?));
+                let row = SiteRow::IdFilter(*hour);
+                removals.push(RowWrite { row, value: None });
+            }
+        }
+        Ok(removals)
+    }
+
     /// Returns a view with the retained hours and the ids not yet written to a row.
     pub(crate) fn view(&self) -> DedupView {
         let unsaved = |ids: &IdHour| match ids {

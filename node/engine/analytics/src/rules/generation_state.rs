@@ -24,7 +24,8 @@ pub struct GenerationState {
     /// Those rules with the exclusions of the state's erasures.
     rules: Option<Arc<CompiledRules>>,
     state: SiteState,
-    /// The rows that erasures have changed since the last checkpoint. A row without a value is removed.
+    /// The rows that an erasure or a reset of the time has changed since the last checkpoint. A row without a value
+    /// is removed.
     unwritten: BTreeMap<SiteRow, Option<Bytes>>,
 }
 
@@ -73,7 +74,7 @@ impl GenerationState {
         }
     }
 
-    /// Returns true if an erasure has changed rows. A view of the state then matches the store only after the next
+    /// Returns true if an entry has changed stored rows. A view of the state then matches the store only after the next
     /// checkpoint.
     #[must_use]
     pub fn has_unwritten_rows(&self) -> bool {
@@ -104,6 +105,7 @@ impl GenerationState {
         rows: &dyn RowReader,
     ) -> Result<Vec<Verdict>, StateError> {
         self.with_rows(rows, |Self { rules, state, .. }, rows| {
+            state.follow_time_reset(index, leader_time, rows)?;
             let Some(rules) = rules else {
                 return state.apply_events(index, leader_time, batch, events, rows);
             };
@@ -138,12 +140,26 @@ impl GenerationState {
         self.with_rows(rows, |generation, rows| {
             generation
                 .state
+                .follow_time_reset(index, leader_time, rows)?;
+            generation
+                .state
                 .apply_command(index, leader_time, command, rows)?;
             match &command.change {
                 Some(Change::Erasure(erasure)) => generation.apply_erasure(erasure, rows),
                 _ => Ok(()),
             }
         })
+    }
+
+    /// Treats the erasure that a command begins as completed. This is correct only before the first event, and lets a
+    /// generation be rebuilt from the archive, which lacks the steps of erasures.
+    pub fn presume_erased(&mut self, erasure: &SiteErasure) {
+        if let Some(Stage::Begin(rules)) = &erasure.stage
+            && erasure.generation == self.generation.0
+        {
+            self.state.presume_erased(rules);
+            self.rules = with_erasures(self.initial_rules.as_ref(), &self.state);
+        }
     }
 
     fn apply_erasure(

@@ -84,6 +84,14 @@ impl SiteState {
         &self.erasures
     }
 
+    /// See [`GenerationState::presume_erased`](crate::GenerationState::presume_erased).
+    pub(crate) fn presume_erased(&mut self, rules: &Bytes) {
+        if let Ok(rules) = RuleSet::decode(rules) {
+            let erasures = Arc::make_mut(&mut self.erasures);
+            erasures.completed = merged(&erasures.completed, &rules.exclusions);
+        }
+    }
+
     /// Begins an erasure, which replaces an unfinished one. An invalid command changes nothing.
     pub(crate) fn begin_erasure(&mut self, rules: &Bytes) {
         if let Ok(rules) = RuleSet::decode(rules) {

@@ -30,6 +30,7 @@ mod run_lookup;
 mod site_row;
 mod site_state;
 mod state_hash;
+mod time_reset;
 mod value_caps;
 mod value_overflow;
 mod view;

@@ -17,5 +17,6 @@ mod rules;
 mod rules_model;
 mod scrub;
 mod support;
+mod time_reset;
 mod visits;
 mod zones;

@@ -2,13 +2,14 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ringtail_analytics::{ExclusionSubject, RuleSet};
+use ringtail_analytics::{ExclusionFilter, ExclusionSubject, RuleSet};
 use ringtail_archive::IndexKey;
 use ringtail_history::{HistoryError, SiteHistory};
 use ringtail_metadata::{ERASED_VISITORS_MAX, Erasure, ErasureSubject};
 use ringtail_proto::{LogIndex, SiteId, UnixMillis, subject_hash};
 
 use super::{ErasureError, ErasureJob};
+use crate::archive::{exclusions, index_keys};
 
 /// How far after the request the time of an already logged event can lie. A client's time can be a minute ahead of the
 /// leader timestamp, and leader clocks differ by less than a second.
@@ -46,9 +47,54 @@ impl ErasureJob {
             visitors: BTreeSet::new(),
             until: UnixMillis(erasure.requested_at.0 + AHEAD_MS_MAX),
         };
-        let ErasureSubject::User(user) = &erasure.subject else {
+        if let ErasureSubject::User(user) = &erasure.subject {
+            identity = self
+                .with_linked_visitors(identity, erasure, user, end)
+                .await?;
+        }
+        if identity.exceeds_limit() {
             return Ok(identity);
+        }
+        let latest = self.latest_future_event(erasure, &identity, end).await?;
+        identity.until = identity.until.max(latest.unwrap_or_default());
+        Ok(identity)
+    }
+
+    /// Returns the time of the subject's last event if a wrong clock has dated it in the future.
+    async fn latest_future_event(
+        &self,
+        erasure: &Erasure,
+        identity: &ResolvedIdentity,
+        end: LogIndex,
+    ) -> Result<Option<UnixMillis>, ErasureError> {
+        let future = UnixMillis(self.partitions.clock().now().0 + AHEAD_MS_MAX);
+        let resolved = Erasure {
+            visitors: identity.visitors.iter().copied().collect(),
+            until: UnixMillis(i64::MAX),
+            ..erasure.clone()
         };
+        let excluded = exclusions(&resolved);
+        let keys = index_keys(erasure.site, &excluded);
+        let _permit = self.searches.acquire().await;
+        let history = self.history(erasure.site, end)?;
+        let state = (ExclusionFilter::new(&excluded)?, None);
+        let searched = history.search_from(future, &keys, state, |(subjects, latest), row| {
+            let is_subject =
+                |visitor| subjects.contains(visitor, row.visitor_previous, row.user_id, row.time);
+            if row.visitor.is_some_and(is_subject) {
+                *latest = Some(row.time).max(*latest);
+            }
+        });
+        Ok(searched.await?.1.filter(|latest| *latest >= future))
+    }
+
+    async fn with_linked_visitors(
+        &self,
+        mut identity: ResolvedIdentity,
+        erasure: &Erasure,
+        user: &[u8; 16],
+        end: LogIndex,
+    ) -> Result<ResolvedIdentity, ErasureError> {
         identity.visitors = self.previously_linked_visitors(erasure.site, *user)?;
         let _permit = self.searches.acquire().await;
         let history = self.history(erasure.site, end)?;

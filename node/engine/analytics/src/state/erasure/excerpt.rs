@@ -105,6 +105,10 @@ impl Excerpt {
         leader_time: UnixMillis,
         item: HistoryItem<'_>,
     ) -> Result<(), PlanError> {
+        // A reset would move the replayed runs out of memory.
+        if self.old.state().leader_time.is_far_ahead_of(leader_time) {
+            return Err(PlanError::Unsupported("the site's time was set back"));
+        }
         match item {
             HistoryItem::Command(command) => {
                 let command = without_stored_data(command);

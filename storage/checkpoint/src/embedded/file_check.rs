@@ -1,5 +1,5 @@
-//! Detection of missing files before the engine opens. The engine takes a missing marker file for an interrupted
-//! creation or deletion, and deletes all rows that depend on it.
+//! Detection of missing and damaged files before the engine opens. The engine takes a missing marker file for an
+//! interrupted creation or deletion, and deletes all rows that depend on it. It also trusts its lists of tables.
 
 use std::{
     fs::{self, File},
@@ -8,10 +8,13 @@ use std::{
 };
 
 use lsm_tree::{AbstractTree as _, SeqNo, SequenceNumberCounter};
+use xxhash_rust::xxh3::xxh3_128;
 
 use super::{
     directory::{self, ENGINE_COMPLETE, ENGINE_KEYSPACES},
-    io_error, read_error,
+    io_error,
+    journal_check::{self, JournalTail},
+    open_error, read_error,
 };
 use crate::StoreError;
 
@@ -25,19 +28,24 @@ const LOCK: &str = "lock";
 /// The directory for a temporary copy of the catalog.
 const SCRATCH: &str = "catalog.copy";
 
-/// Fails if the engine has keyspaces and lacks a file that it needs to find their rows.
-pub(super) fn check(store: &Path, engine: &Path) -> Result<(), StoreError> {
+/// Fails if the engine has keyspaces and a file that it needs to find their rows is missing or damaged. Returns the part
+/// of the journal that the engine will cut off.
+pub(super) fn check(store: &Path, engine: &Path) -> Result<Option<JournalTail>, StoreError> {
     let keyspaces = engine.join(ENGINE_KEYSPACES);
     let ids = keyspace_ids(&keyspaces).map_err(|error| io_error(&error))?;
     if ids.is_empty() {
-        return Ok(());
+        return Ok(None);
     }
     let marker = |id: u64| keyspaces.join(id.to_string()).join(CURRENT);
     let exists = |path: &Path| path.try_exists().map_err(|error| io_error(&error));
     let missing = |path: &Path| StoreError::Corrupt {
         message: format!("{} is missing", path.display()),
     };
-    for path in [engine.join(ENGINE_COMPLETE), marker(CATALOG)] {
+    for path in [
+        engine.join(ENGINE_COMPLETE),
+        engine.join(LOCK),
+        marker(CATALOG),
+    ] {
         if !exists(&path)? {
             return Err(missing(&path));
         }
@@ -45,22 +53,40 @@ pub(super) fn check(store: &Path, engine: &Path) -> Result<(), StoreError> {
     // Another process may be in the middle of a change. The engine then reports that the store is in use.
     let lock = File::open(engine.join(LOCK)).map_err(|error| io_error(&error))?;
     if lock.try_lock().is_err() {
-        return Ok(());
+        return Ok(None);
     }
     let checked = (|| {
         if directory::journals(store)?.is_empty() {
             return Err(missing(&engine.join("*.jnl")));
         }
-        for id in ids {
-            if !exists(&marker(id))? && is_listed(store, &keyspaces, id)? {
-                return Err(missing(&marker(id)));
+        let failed = |error: io::Error| open_error(store, error.into());
+        for id in [CATALOG].into_iter().chain(ids.iter().copied()) {
+            let checked = if exists(&marker(id))? {
+                check_table_list(&marker(id)).map_err(failed)
+            } else {
+                Err(missing(&marker(id)))
+            };
+            if checked.is_err() && (id == CATALOG || is_listed(store, &keyspaces, id)?) {
+                checked?;
             }
         }
-        Ok(())
+        journal_check::check(engine, &ids).map_err(failed)
     })();
     // Closing the file is not enough if a child process has just inherited it.
     lock.unlock().map_err(|error| io_error(&error))?;
     checked
+}
+
+/// Compares a keyspace's list of tables with its marker file, which has the number of that list and its checksum.
+fn check_table_list(marker: &Path) -> io::Result<()> {
+    if let Some((number, checksum)) = fs::read(marker)?.split_first_chunk() {
+        let list = marker.with_file_name(format!("v{}", u64::from_le_bytes(*number)));
+        if list.try_exists()? && checksum.starts_with(&xxh3_128(&fs::read(list)?).to_le_bytes()) {
+            return Ok(());
+        }
+    }
+    let message = format!("{} does not match its list of tables", marker.display());
+    Err(io::Error::new(io::ErrorKind::InvalidData, message))
 }
 
 /// Returns the ids of the keyspaces that have a directory, without the catalog.

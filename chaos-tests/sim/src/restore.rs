@@ -1,0 +1,103 @@
+//! The backup of a simulated ring's partitions, and their restore on a new machine.
+
+use std::{collections::BTreeSet, path::Path, sync::Arc, time::Duration};
+
+use anyhow::Context as _;
+use ringtail_aggregator::Aggregator;
+use ringtail_archive::{
+    BackupStore, StoreCredentials, StoreLocation, object_store::memory::InMemory,
+};
+use ringtail_backup::{BackupRestorer, Uploader};
+use ringtail_log::{LogOptions, SegmentLog};
+use ringtail_partition::{
+    GroupSnapshotView, LocalSpawner, PartitionDeps, PartitionOptions, Partitions, SharedLog,
+};
+use ringtail_proto::{GroupId, NodeId};
+use ringtail_raft::{PeerTransport, RaftNode, RaftOptions};
+use tokio::time::{sleep, timeout};
+
+use crate::{host::SimHost, node::log::drive, ring::SimRing};
+
+const NODE: NodeId = NodeId(1);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Returns the restored partitions, which run as long as their Raft node exists.
+pub(crate) async fn back_up_and_restore(
+    ring: &SimRing,
+) -> anyhow::Result<(RaftNode, Arc<Partitions>)> {
+    // This is only the name of the store in memory. The name of a directory would make it sync real files.
+    let name = StoreLocation::S3 {
+        bucket: "backups".to_owned(),
+        prefix: String::new(),
+        endpoint: Some("http://127.0.0.1:1".to_owned()),
+        region: None,
+        keys: StoreCredentials::Explicit {
+            access_key_id: "unused".to_owned(),
+            secret_access_key: "unused".to_owned(),
+        },
+    };
+    let location = BackupStore::open_store(Arc::new(InMemory::new()), name, "simulated").await?;
+    let uploader = Uploader {
+        location: location.clone(),
+        progress: Arc::default(),
+    };
+    let host = SimHost::new(0, 0, false);
+    let (log, driver, _) = SegmentLog::open_driven(
+        Arc::new(host.disk()),
+        Path::new("/log"),
+        LogOptions::default(),
+    )?;
+    tokio::spawn(drive(driver, Arc::clone(&host)));
+    let restorer = BackupRestorer {
+        location,
+        node: NODE,
+        store: Arc::new(host.store.clone()),
+        log: Arc::clone(&log),
+        archive: None,
+    };
+    let slots = ring
+        .any_running()
+        .context("no node is running")?
+        .partitions
+        .slots()
+        .clone();
+    let groups: BTreeSet<GroupId> = slots.partitions().into_keys().collect();
+    for group in &groups {
+        let snapshot = timeout(LEADER_TIMEOUT, snapshot_of_leader(ring, *group)).await;
+        let snapshot =
+            snapshot.with_context(|| format!("no node takes a snapshot of group {group}"))?;
+        restorer
+            .restore_partition(&uploader.upload_partition(snapshot, None).await?)
+            .await?;
+    }
+    let deps = PartitionDeps {
+        store: restorer.store,
+        log: Arc::new(SharedLog(Arc::clone(&log))),
+        clock: Arc::new(host.clock.clone()),
+        spawner: LocalSpawner::new(),
+        node_log_bytes: Arc::default(),
+    };
+    let raft = RaftNode::start(RaftOptions::new(NODE), log, PeerTransport::none())?;
+    let partitions = Partitions::open(
+        &raft,
+        slots,
+        groups,
+        Arc::new(Aggregator),
+        deps,
+        PartitionOptions::default(),
+    )
+    .await?;
+    partitions.ready().await?;
+    Ok((raft, partitions))
+}
+
+async fn snapshot_of_leader(ring: &SimRing, group: GroupId) -> GroupSnapshotView {
+    loop {
+        for (_, node) in ring.running() {
+            if let Ok(snapshot) = node.partitions.snapshot_view(group).await {
+                return snapshot;
+            }
+        }
+        sleep(Duration::from_millis(200)).await;
+    }
+}
