@@ -92,6 +92,8 @@ async fn single_node_rebuilds_a_store_that_it_cannot_start_with() {
         );
     }
     assert_eq!(orders(&node).await, 3);
+    // A shutdown merges the late order into its visit.
+    let node = TestNode::start_in(node.terminate().await, &[]);
     wait_for_rows(&node, &token, 6).await;
     wait_until_verified(&node, &token).await;
 }
