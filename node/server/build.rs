@@ -1,4 +1,4 @@
-//! Records the commit from which the binary is built.
+//! Records the commit from which the binary is built, and makes unoptimized builds start faster.
 
 use std::{env, path::Path, process::Command};
 
@@ -7,6 +7,11 @@ const VARIABLE: &str = "SOURCE_COMMIT";
 
 #[allow(clippy::print_stdout)]
 fn main() {
+    // Relocating an unoptimized binary takes most of the time of a command, and the tests run thousands of commands.
+    let is = |name, value| env::var(name).is_ok_and(|it| it == value);
+    if is("OPT_LEVEL", "0") && is("CARGO_CFG_TARGET_ENV", "gnu") {
+        println!("cargo::rustc-link-arg=-no-pie");
+    }
     println!("cargo::rerun-if-env-changed={VARIABLE}");
     let given = env::var(VARIABLE).ok().filter(|commit| !commit.is_empty());
     let commit = given.or_else(|| {
