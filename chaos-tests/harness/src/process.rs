@@ -110,6 +110,24 @@ impl TestNodeOptions {
             }
         }
     }
+
+    /// Starts the node, and kills it once `moment` has come, even if it is not ready yet.
+    ///
+    /// # Errors
+    /// Fails if the node exits before that.
+    pub async fn start_and_kill(&self, moment: impl Future<Output = ()>) -> anyhow::Result<()> {
+        let mut child = ServerProcess::spawn(&mut self.command()?)?;
+        moment.await;
+        if let Some(status) = child.try_wait()? {
+            bail!(
+                "the node exited with {status}: {}",
+                stderr_tail(&self.stderr_path())
+            );
+        }
+        child.signal(Signal::KILL)?;
+        timeout(EXIT_TIMEOUT, child.wait()).await??;
+        Ok(())
+    }
 }
 
 /// The exit status and output of a node that exited by itself.

@@ -27,9 +27,12 @@ impl RingFault for DamagedSpool {
                 for victim in [*one, *other] {
                     if !copied_files(ring, victim)?.is_empty() {
                         ring.kill(victim).await?;
-                        return copied_files(ring, victim)?
-                            .iter()
-                            .try_for_each(|file| self.0.apply(file));
+                        let files = copied_files(ring, victim)?;
+                        if !files.is_empty() {
+                            return files.iter().try_for_each(|file| self.0.apply(file));
+                        }
+                        // The node forwarded its files just before the kill.
+                        ring.start_all().await?;
                     }
                 }
                 sleep(POLL_INTERVAL).await;
