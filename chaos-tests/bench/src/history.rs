@@ -20,6 +20,8 @@ const SITES: usize = 20;
 const BATCH: usize = 100;
 /// The number of batches per site.
 const BATCHES: usize = 500;
+pub(super) const EVENTS_PER_SITE: u64 = (BATCHES * BATCH) as u64;
+pub(super) const EVENTS: u64 = SITES as u64 * EVENTS_PER_SITE;
 /// The interval between batches while the node is measured under load (5,000 events/s).
 const PAUSE: Duration = Duration::from_millis(20);
 /// The number of batches in one round of that load.
@@ -31,6 +33,15 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Archives a million events and then reprocesses all of them.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
+    let (fixture, domains) = filled_node().await?;
+    let mut figures = measure_archiving(&fixture).await?;
+    figures.extend(reprocess(&fixture, &domains).await?);
+    fixture.shut_down().await?;
+    Ok(figures)
+}
+
+/// Starts a node with an archive, and returns it with the domains of its sites once they have all their events.
+pub(super) async fn filled_node() -> anyhow::Result<(NodeFixture, Vec<String>)> {
     let archived = [
         ("RINGTAIL_ARCHIVE", "own"),
         ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
@@ -41,10 +52,7 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
         .collect();
     fixture.add_sites(&domains).await?;
     fill(&fixture, &domains).await?;
-    let mut figures = measure_archiving(&fixture).await?;
-    figures.extend(reprocess(&fixture, &domains).await?);
-    fixture.shut_down().await?;
-    Ok(figures)
+    Ok((fixture, domains))
 }
 
 async fn fill(fixture: &NodeFixture, domains: &[String]) -> anyhow::Result<()> {
@@ -55,28 +63,26 @@ async fn fill(fixture: &NodeFixture, domains: &[String]) -> anyhow::Result<()> {
     });
     try_join_all(sending).await?;
     for domain in domains {
-        let events = (BATCHES * BATCH) as u64;
-        fixture.wait_for_events(domain, events).await?;
+        fixture.wait_for_events(domain, EVENTS_PER_SITE).await?;
     }
     Ok(())
 }
 
 /// Archives all events and measures the archive's size and CPU cost.
 async fn measure_archiving(fixture: &NodeFixture) -> anyhow::Result<Vec<Figure>> {
-    let events = (SITES * BATCHES * BATCH) as u64;
     let (started, before) = (Instant::now(), fixture.processor_time()?);
-    let (bytes, sealing) = archive_all(fixture, events).await?;
+    let (bytes, sealing) = archive_all(fixture, EVENTS).await?;
     let processor = fixture.processor_time()? - before;
     Ok(vec![
         Figure::new(
             "archive_bytes",
-            bytes as f64 / events as f64,
+            bytes as f64 / EVENTS as f64,
             "bytes/event in the archive",
         )
-        .detail("events", events),
+        .detail("events", EVENTS),
         Figure::new(
             "archive_cpu",
-            processor.as_secs_f64() * 1e6 / events as f64,
+            processor.as_secs_f64() * 1e6 / EVENTS as f64,
             "server CPU µs/event to checkpoint and archive",
         )
         .detail("sealing_s", sealing.as_secs_f64())
@@ -159,7 +165,7 @@ async fn reprocess(fixture: &NodeFixture, domains: &[String]) -> anyhow::Result<
     let took = started_at.elapsed();
     let processor = probe::processor_time(pid)? - started;
     let processor = processor.saturating_sub(per_round * rounds);
-    let events = (SITES * BATCHES * BATCH) as f64;
+    let events = EVENTS as f64;
     let p99 = |latency: &Histogram<u64>| probe::milliseconds(latency, 0.99);
     Ok(vec![
         Figure::new(

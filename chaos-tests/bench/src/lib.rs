@@ -26,6 +26,7 @@ mod nats;
 mod neighbour;
 mod peers;
 mod probe;
+mod repair;
 mod ring;
 mod scan;
 mod shop;
@@ -69,7 +70,7 @@ macro_rules! measurement {
 }
 
 /// All benchmarks, in the order in which they run.
-pub const BENCHMARKS: [Benchmark; 38] = [
+pub const BENCHMARKS: [Benchmark; 39] = [
     measurement!(idle, true),
     measurement!(beacons, true),
     measurement!(grpc_stream, true),
@@ -86,6 +87,7 @@ pub const BENCHMARKS: [Benchmark; 38] = [
     measurement!(cold_site, true),
     measurement!(archive, true),
     measurement!(history, true),
+    measurement!(repair, true),
     measurement!(ring_idle, true),
     measurement!(ring_stream, true),
     measurement!(ring_ack, true),
