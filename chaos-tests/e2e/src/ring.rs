@@ -1,6 +1,6 @@
 //! Helpers for rings of real nodes and for the site that they count.
 
-use std::time::Duration;
+use std::{path::Path, thread, time::Duration};
 
 use anyhow::{bail, ensure};
 use reqwest::{Method, StatusCode};
@@ -88,6 +88,30 @@ pub async fn ring_of_three_with(environment: &[(&str, &str)]) -> (Vec<TestNode>,
         .await;
     }
     (nodes, token)
+}
+
+/// Stops all nodes, calls `change` with the position and data directory of each, and starts them together.
+pub async fn restart_all(
+    nodes: Vec<TestNode>,
+    environment: &[(&str, &str)],
+    change: impl Fn(usize, &Path),
+) -> Vec<TestNode> {
+    let mut stopped = Vec::new();
+    for (position, node) in nodes.into_iter().enumerate() {
+        let (address, data) = (node.peer.clone(), node.terminate().await);
+        change(position, data.path());
+        stopped.push((address, data));
+    }
+    thread::scope(|scope| {
+        let start = |(address, data): (String, _)| {
+            scope.spawn(move || TestNode::start_with(data, &["--peer", &address], environment))
+        };
+        let starting = Vec::from_iter(stopped.into_iter().map(start));
+        starting
+            .into_iter()
+            .map(|node| node.join().unwrap())
+            .collect()
+    })
 }
 
 /// Sends a page view whose id is derived from `number`, and retries like a tracker until it is accepted.

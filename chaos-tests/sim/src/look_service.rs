@@ -28,6 +28,7 @@ impl Look for SimLookService {
             &self.log,
             &self.metadata.view(),
             caller,
+            |_| false,
         )))
     }
 

@@ -1,6 +1,6 @@
-//! The rebuild of a partition's rows from its archive, for a node that has the only replica.
+//! The rebuild of a partition's rows from its archive, for a node to which no peer can send them.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_archive::{Archive, ArchiveSelection, Replay, ReplayItem};
@@ -11,7 +11,7 @@ use ringtail_partition::{
 };
 use ringtail_proto::{
     GroupId, LogIndex, SiteGeneration, SiteId, UnixMillis,
-    stored::{SiteErasure, site_command::Change},
+    stored::{ArchiveObject, SiteErasure, site_command::Change},
 };
 use ringtail_runtime::{boxed, spawn_blocking};
 
@@ -51,10 +51,13 @@ impl PartitionRebuild {
         let (group, machine) = (self.group, Arc::clone(&self.machine));
         let mut partition =
             blocking(move || RebuiltPartition::begin(&*target, group, named, machine)).await?;
+        // The log's last entries may never be committed, so a generation that they retire keeps its rows.
+        let earlier = Vec::from_iter(self.sites.iter().map(|(id, _)| partition.generations(*id)));
         self.read_log(&mut partition).await?;
-        let partition = Arc::new(partition);
-        for &(id, created) in &self.sites {
-            for (site, rules) in partition.generations(id) {
+        let (objects, partition) = (partition.objects(), Arc::new(partition));
+        for (&(id, created), earlier) in self.sites.iter().zip(earlier) {
+            let generations = earlier.into_iter().chain(partition.generations(id));
+            for (site, rules) in BTreeMap::from_iter(generations) {
                 if let Some(damaged) = self.damaged.clone() {
                     let partition = Arc::clone(&partition);
                     if blocking(move || partition.copy_site(site, damaged)).await? {
@@ -67,7 +70,7 @@ impl PartitionRebuild {
                     return Err(HistoryError::NotArchived { site: id });
                 }
                 tracing::info!(%group, %site, "rebuild: replaying the archive of a site");
-                self.replay_site(&partition, site, rules).await?;
+                self.replay_site(&partition, &objects, site, rules).await?;
             }
         }
         Ok(())
@@ -102,6 +105,7 @@ impl PartitionRebuild {
     async fn replay_site(
         &self,
         partition: &RebuiltPartition,
+        objects: &[ArchiveObject],
         site: SiteGeneration,
         rules: Bytes,
     ) -> Result<(), HistoryError> {
@@ -109,10 +113,9 @@ impl PartitionRebuild {
             .archive
             .as_ref()
             .ok_or(HistoryError::ArchiveUnavailable)?;
-        let objects = partition.objects();
         let replay_through = |last| {
             let selection = ArchiveSelection::for_site(site.site, LogIndex(0)..=last);
-            Replay::new(Arc::clone(archive), &objects, selection)
+            Replay::new(Arc::clone(archive), objects, selection)
         };
         // An archived erasure counts even beyond the durable index, because its events may have left the archive.
         let mut commands = replay_through(LogIndex(u64::MAX))?.with_event_times(&[]);

@@ -39,7 +39,8 @@ impl MembershipError {
         Self::new(MembershipErrorKind::DataDirectory, message)
     }
 
-    pub(crate) fn failure(message: impl fmt::Display) -> Self {
+    /// Creates an error of the kind [`MembershipErrorKind::Failure`].
+    pub fn failure(message: impl fmt::Display) -> Self {
         Self::new(MembershipErrorKind::Failure, message)
     }
 }

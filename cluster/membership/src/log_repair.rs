@@ -15,7 +15,7 @@ use std::{
 
 use futures::future::join_all;
 use ringtail_log::{Position, Promises, SegmentLog, Vote};
-use ringtail_metadata::{MetadataView, Node};
+use ringtail_metadata::{METADATA_GROUP, MetadataView, Node};
 use ringtail_proto::{
     GroupId, NodeId,
     wire::peer::{self, GroupLogEnd, LogEndsReply, LogEndsRequest, look_client::LookClient},
@@ -30,12 +30,30 @@ const WAIT_MAX: Duration = Duration::from_secs(30);
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Describes this node's log to a peer whose own log is damaged.
-pub fn describe_log(log: &Arc<SegmentLog>, view: &MetadataView, caller: NodeId) -> LogEndsReply {
+/// The state of the other members' replicas.
+#[derive(Debug)]
+pub struct PeerReplicas {
+    /// The highest vote and the latest entry of each group.
+    pub promises: BTreeMap<GroupId, Promises>,
+    /// Whether each group with damaged rows on a peer has intact rows on another peer.
+    pub have_intact_rows: bool,
+}
+
+/// Describes this node's log to a peer whose own log or store is damaged. Damaged rows are reported only for the
+/// groups of that peer.
+pub fn describe_log(
+    log: &Arc<SegmentLog>,
+    view: &MetadataView,
+    caller: NodeId,
+    is_damaged: impl Fn(GroupId) -> bool,
+) -> LogEndsReply {
+    let mut needed = view.hosted_by(caller);
+    needed.insert(METADATA_GROUP);
     let groups = log.groups().into_iter().map(|group| {
         let log = log.group(group);
         GroupLogEnd {
             group: group.0,
+            is_damaged: needed.contains(&group) && is_damaged(group),
             last: log.last().map(peer::LogId::from),
             discarded: log.forgotten().map(peer::LogId::from),
             vote: log.vote().map(|vote| peer::Vote {
@@ -70,18 +88,17 @@ pub fn describe_log(log: &Arc<SegmentLog>, view: &MetadataView, caller: NodeId) 
     }
 }
 
-/// Requests the votes and last entries of all other members, and returns the highest for each group. `addresses` are
-/// those of the members that this node knows of. The replies complete them. `connect` returns channels to a set of
-/// addresses.
+/// Requests the votes and last entries of all other members. `addresses` are those of the members that this node knows
+/// of. The replies complete them. `connect` returns channels to a set of addresses.
 ///
 /// # Errors
 ///
 /// Fails if a member does not reply, or if this node's log may be the only one with some entries.
-pub async fn collect_promises(
+pub async fn query_peer_replicas(
     node: NodeId,
     connect: impl Fn(&BTreeMap<NodeId, String>) -> Result<Channels, MembershipError>,
     mut addresses: BTreeMap<NodeId, String>,
-) -> Result<BTreeMap<GroupId, Promises>, MembershipError> {
+) -> Result<PeerReplicas, MembershipError> {
     let deadline = Instant::now() + WAIT_MAX;
     let (mut replies, mut former_members) = (BTreeMap::new(), BTreeSet::new());
     let mut is_alone = false;
@@ -93,11 +110,13 @@ pub async fn collect_promises(
         let members = addresses.keys().copied();
         let silent: Vec<NodeId> = members.filter(|it| !replies.contains_key(it)).collect();
         if silent.is_empty() {
-            return promises(
-                replies
-                    .values()
-                    .flat_map(|reply: &LogEndsReply| &reply.groups),
-            );
+            let ends = replies
+                .values()
+                .flat_map(|reply: &LogEndsReply| &reply.groups);
+            return Ok(PeerReplicas {
+                promises: promises(ends.clone())?,
+                have_intact_rows: have_intact_rows(ends),
+            });
         }
         if Instant::now() >= deadline {
             return Err(no_reply(&silent));
@@ -152,6 +171,15 @@ fn promises<'a>(
     Ok(groups)
 }
 
+fn have_intact_rows<'a>(mut ends: impl Iterator<Item = &'a GroupLogEnd> + Clone) -> bool {
+    let intact = ends.clone().filter(|end| {
+        let last = end.last.map(Position::from);
+        !end.is_damaged && last.is_some() && last >= end.discarded.map(Position::from)
+    });
+    let intact: BTreeSet<u32> = intact.map(|end| end.group).collect();
+    ends.all(|end| !end.is_damaged || intact.contains(&end.group))
+}
+
 fn only_copy() -> MembershipError {
     MembershipError::damaged("no other node has all of its entries")
 }
@@ -159,8 +187,8 @@ fn only_copy() -> MembershipError {
 fn no_reply(silent: &[NodeId]) -> MembershipError {
     let names: Vec<String> = silent.iter().map(ToString::to_string).collect();
     let message = format!(
-        "the repair needs all other nodes, and node {} did not respond; start or upgrade them and then this node, or \
-         replace this node",
+        "a repair from other nodes needs all of them, and node {} did not respond; start or upgrade them and then this \
+         node, or replace this node",
         names.join(" and ")
     );
     MembershipError::new(MembershipErrorKind::Address, message)
@@ -190,6 +218,7 @@ mod tests {
             }),
             last: last.map(id),
             discarded: discarded.map(id),
+            is_damaged: false,
         }
     }
 
@@ -204,6 +233,21 @@ mod tests {
         let (vote, last) = (vote.unwrap(), last.unwrap());
         assert_eq!((vote.term, vote.node.0, vote.is_committed), (5, 2, false));
         assert_eq!((last.term, last.index.0), (4, 300));
+    }
+
+    #[test]
+    fn damaged_peer_needs_another_with_a_complete_replica_of_that_group() {
+        let intact = end((4, 1), Some((4, 100)), None);
+        let damaged = GroupLogEnd {
+            is_damaged: true,
+            ..intact
+        };
+        let check = |other| have_intact_rows([damaged, other].iter());
+        assert!(check(intact));
+        assert!(!check(damaged));
+        assert!(!check(GroupLogEnd { group: 2, ..intact }));
+        assert!(!check(end((4, 1), None, None)));
+        assert!(!check(end((4, 1), Some((4, 50)), Some((4, 100)))));
     }
 
     #[test]

@@ -3374,6 +3374,9 @@ pub struct GroupLogEnd {
     /// The last entry that the node had when it discarded the group's log, if it ever did.
     #[prost(message, optional, tag = "4")]
     pub discarded: ::core::option::Option<LogId>,
+    /// Whether the node has found damage in the group's rows.
+    #[prost(bool, tag = "5")]
+    pub is_damaged: bool,
 }
 /// Generated client implementations.
 pub mod look_client {

@@ -27,4 +27,5 @@ pub use memory::MemoryStore;
 pub use site_reader::SiteReader;
 pub use store::{
     CheckpointStore, GroupReplacement, GroupSnapshot, GroupStore, RawRow, VALUE_BYTES_MAX,
+    copy_rows,
 };

@@ -9,6 +9,8 @@ use crate::{GROUP_NAME_BYTES_MAX, GroupBatch, GroupKey, StoreError};
 
 /// The maximum size of a value in bytes.
 pub const VALUE_BYTES_MAX: u64 = 1 << 30;
+/// The bytes of rows that a copy reads in one step.
+const COPY_STEP_BYTES: u64 = 1 << 20;
 
 /// The rows of all groups on one node. Calls block on disk I/O.
 pub trait CheckpointStore: Send + Sync {
@@ -183,5 +185,28 @@ pub trait GroupSnapshot: Send + Sync {
             ControlFlow::Continue(())
         })?;
         Ok(rows)
+    }
+}
+
+/// Replaces a group's rows with converted copies of `rows`. `convert` returns `None` to omit a row.
+///
+/// # Errors
+/// Fails if a row cannot be read, converted or written.
+pub fn copy_rows<E: From<StoreError>>(
+    rows: &dyn GroupSnapshot,
+    store: &dyn CheckpointStore,
+    group: GroupId,
+    mut convert: impl FnMut(RawRow) -> Result<Option<RawRow>, E>,
+) -> Result<(), E> {
+    let mut replacement = store.replace_group(group)?;
+    let mut last = None;
+    loop {
+        let read = rows.rows_after(last.as_deref(), COPY_STEP_BYTES)?;
+        let Some((key, _)) = read.last() else {
+            return Ok(replacement.finish()?);
+        };
+        last = Some(key.clone());
+        let converted = read.into_iter().filter_map(|row| convert(row).transpose());
+        replacement.put(converted.collect::<Result<_, _>>()?)?;
     }
 }

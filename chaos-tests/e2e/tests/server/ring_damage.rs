@@ -37,10 +37,14 @@ pub(crate) fn flip_bit(file: &Path, place: usize) {
     fs::write(file, content).unwrap();
 }
 
+pub(crate) fn open_store(data: &Path) -> EmbeddedStore {
+    EmbeddedStore::open(&data.join("store"), EmbeddedOptions::default()).unwrap()
+}
+
 /// Moves the partitions' rows of a stopped node into table files, and flips a bit in the middle of the largest one. The
 /// rows in its first and last blocks, which a start reads, stay intact.
 pub(crate) fn damage_store(data: &Path) -> PathBuf {
-    let store = EmbeddedStore::open(&data.join("store"), EmbeddedOptions::default()).unwrap();
+    let store = open_store(data);
     let groups: Vec<GroupId> = (1..=PARTITIONS).map(GroupId).collect();
     assert!(store.purge_removed(&groups).unwrap());
     drop(store);

@@ -7,9 +7,7 @@ use std::{
 
 use anyhow::ensure;
 use reqwest::Method;
-use ringtail_checkpoint::{
-    CheckpointStore as _, EmbeddedOptions, EmbeddedStore, GroupBatch, GroupKey,
-};
+use ringtail_checkpoint::{CheckpointStore as _, GroupBatch, GroupKey};
 use ringtail_harness::data_files::{files_below, newest_segment};
 use ringtail_proto::{GroupId, SiteRow};
 use serde_json::{Value, json};
@@ -20,7 +18,7 @@ use crate::{
         erasures::{assert_command_fails, cli},
         retention::{connect, import},
     },
-    ring_damage::{flip_bit, node_with_site, wait_for_finding},
+    ring_damage::{flip_bit, node_with_site, open_store, wait_for_finding},
     support::{
         PARTITIONS, TestNode,
         ring::{SITE, ring_of_three_with, send, wait_for_count, wait_until},
@@ -56,7 +54,7 @@ pub(crate) async fn wait_until_verified(node: &TestNode, token: &str) {
 
 /// Deletes the stored events of a stopped node through the store, so that all checksums stay valid.
 fn delete_stored_events(data: &Path) {
-    let store = EmbeddedStore::open(&data.join("store"), EmbeddedOptions::default()).unwrap();
+    let store = open_store(data);
     let mut deleted = 0;
     for group in (1..=PARTITIONS).map(GroupId) {
         let (group, mut batch) = (store.group(group).unwrap(), GroupBatch::new());

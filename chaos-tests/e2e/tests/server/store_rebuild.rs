@@ -4,9 +4,7 @@ use std::{fs, path::Path};
 
 use anyhow::ensure;
 use reqwest::Method;
-use ringtail_checkpoint::{
-    CheckpointStore as _, EmbeddedOptions, EmbeddedStore, GroupBatch, GroupKey,
-};
+use ringtail_checkpoint::{CheckpointStore as _, GroupBatch, GroupKey};
 use ringtail_harness::{data_files::files_below, file_damage::FileDamage};
 use ringtail_proto::GroupId;
 use serde_json::{Value, json};
@@ -16,11 +14,13 @@ use crate::{
         erasures::{cli, wait_for_state},
         retention::{import, wait_for_rows},
     },
-    ring_damage::{damage_store, flip_bit, node_with_site, send_large_history, wait_for_finding},
+    ring_damage::{
+        damage_store, flip_bit, node_with_site, open_store, send_large_history, wait_for_finding,
+    },
     ring_verify::{WITHOUT_SCRUB, state_hashes, wait_for_replacement, wait_until_verified},
     support::{
-        TestNode,
-        ring::{SITE, ring_of_three_with, send, send_to, wait_for_count, wait_until},
+        TestNode, WITHOUT_ARCHIVE,
+        ring::{SITE, restart_all, ring_of_three_with, send, send_to, wait_for_count, wait_until},
         serve, wait_for,
     },
 };
@@ -56,10 +56,6 @@ async fn stop_archived(node: TestNode) -> tempfile::TempDir {
     let node = TestNode::start_with(node.terminate().await, &[], WITHOUT_SCRUB);
     cli(&node, &["archive", "seal"]);
     node.terminate().await
-}
-
-fn open_store(data: &Path) -> EmbeddedStore {
-    EmbeddedStore::open(&data.join("store"), EmbeddedOptions::default()).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -122,6 +118,15 @@ async fn start_that_cannot_rebuild_everything_leaves_the_store_unchanged() {
         flip_bit(&needed, 30);
     }
     wait_for_count(&TestNode::start_in(data, &[]), &token, 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn start_without_metadata_or_an_archive_copies_the_intact_sites() {
+    let (node, token) = node_with_site(WITHOUT_ARCHIVE).await;
+    send(&node, &token, 1).await;
+    let data = node.terminate().await;
+    open_store(data.path()).remove_group(GroupId(0)).unwrap();
+    wait_for_count(&TestNode::start_with(data, &[], WITHOUT_ARCHIVE), &token, 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -216,4 +221,50 @@ async fn ring_replaces_the_wrong_metadata_of_one_node_and_the_lost_store_of_anot
         TestNode::start_with(data, &["--peer", &address], WITHOUT_SCRUB),
     );
     wait_for_replacement(nodes, &token).await;
+}
+
+/// Starts a ring with 60 archived page views, and restarts it with damaged data directories. Also returns the admin
+/// token and the state hashes from before the damage.
+async fn damaged_ring(damage: impl Fn(usize, &Path)) -> (Vec<TestNode>, String, Vec<Value>) {
+    let (nodes, token) = ring_of_three_with(WITHOUT_SCRUB).await;
+    send_large_history(&nodes[0], 60).await;
+    for node in &nodes {
+        wait_for_count(node, &token, 60).await;
+        wait_until(async || !files_below(node.data.path(), "table=events").is_empty()).await;
+    }
+    let hashes = state_hashes(&nodes[0], &token).await;
+    (
+        restart_all(nodes, WITHOUT_SCRUB, damage).await,
+        token,
+        hashes,
+    )
+}
+
+async fn wait_for_repair(nodes: &[TestNode], token: &str, hashes: &[Value]) {
+    wait_until_verified(&nodes[0], token).await;
+    for node in nodes {
+        wait_until(async || state_hashes(node, token).await == hashes).await;
+    }
+    send(&nodes[0], token, 1).await;
+    wait_for_count(&nodes[2], token, 61).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: repairs three replicas in turn"]
+async fn ring_rebuilds_a_partition_that_is_damaged_on_all_replicas() {
+    let (nodes, token, hashes) = damaged_ring(|_, data| drop(damage_store(data))).await;
+    assert_eq!(nodes[0].cli(&["verify"]).status.code(), Some(11));
+    wait_for_repair(&nodes, &token, &hashes).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the nodes first wait for each other's response"]
+async fn two_nodes_without_their_stores_rebuild_them_from_the_archive() {
+    let (nodes, token, hashes) = damaged_ring(|number, data| {
+        if number < 2 {
+            fs::remove_dir_all(data.join("store")).unwrap();
+        }
+    })
+    .await;
+    wait_for_repair(&nodes, &token, &hashes).await;
 }

@@ -1,7 +1,5 @@
 //! Tests that events count today again after a node has run with a future date.
 
-use std::thread;
-
 use anyhow::ensure;
 use jiff::Timestamp;
 use reqwest::Method;
@@ -18,27 +16,13 @@ use crate::{
     store_rebuild::days_around_now,
     support::{
         TestNode,
-        ring::{SITE, ring_of_three_with, send, wait_until},
+        ring::{SITE, restart_all, ring_of_three_with, send, wait_until},
         wait_for,
     },
 };
 
-/// Stops all nodes, and starts them together.
 async fn restart(nodes: Vec<TestNode>, environment: &[(&str, &str)]) -> Vec<TestNode> {
-    let mut stopped = Vec::new();
-    for node in nodes {
-        stopped.push((node.peer.clone(), node.terminate().await));
-    }
-    thread::scope(|scope| {
-        let start = |(address, data): (String, _)| {
-            scope.spawn(move || TestNode::start_with(data, &["--peer", &address], environment))
-        };
-        let starting = Vec::from_iter(stopped.into_iter().map(start));
-        starting
-            .into_iter()
-            .map(|node| node.join().unwrap())
-            .collect()
-    })
+    restart_all(nodes, environment, |_, _| {}).await
 }
 
 /// Runs nodes a year ahead, where they count and archive one page view, and starts them again with the true time.

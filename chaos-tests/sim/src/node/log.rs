@@ -5,7 +5,7 @@ use std::{path::Path, sync::Arc, time::Duration};
 use anyhow::Context as _;
 use ringtail_checkpoint::CheckpointStore as _;
 use ringtail_log::{LogDriver, LogOptions, SegmentLog, replace_log};
-use ringtail_membership::collect_promises;
+use ringtail_membership::query_peer_replicas;
 use ringtail_metadata::{METADATA_GROUP, MetadataMachine};
 use ringtail_partition::StoredPartition;
 use ringtail_raft::{PeerTransport, RaftNode, RaftOptions, SnapshotStaging, TailLimits};
@@ -55,7 +55,9 @@ pub(super) async fn start_raft(
                 peers.set_addresses(addresses);
                 Ok(peers.channels())
             };
-            let promises = collect_promises(node, connect, addresses).await?;
+            let promises = query_peer_replicas(node, connect, addresses)
+                .await?
+                .promises;
             replace_log(&*disk, directory, &options, &promises)?;
             ring.record(format!("node {node} replaces its log"));
             open()?

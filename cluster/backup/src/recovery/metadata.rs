@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_checkpoint::{CheckpointStore, GroupSnapshot, MemoryStore};
+use ringtail_checkpoint::{CheckpointStore, GroupSnapshot, MemoryStore, copy_rows};
 use ringtail_metadata::{
     ClusterId, METADATA_GROUP, MetadataMachine, MetadataView, NewRing, begin_new_ring,
     reserve_node_ids, row_for_new_ring,
@@ -10,7 +10,7 @@ use ringtail_metadata::{
 use ringtail_proto::UnixMillis;
 use ringtail_raft::{Machine as _, RestoredLog, sole_membership};
 
-use super::replica::{RecoveryTarget, SurvivingNode, SurvivingReplica, copy_rows};
+use super::replica::{RecoveryTarget, SurvivingNode, SurvivingReplica};
 use crate::BackupError;
 
 /// The newest metadata that the survivors hold.
@@ -63,7 +63,7 @@ impl SurvivingMetadata {
     ) -> Result<(), BackupError> {
         let (rows, last) = (self.store.group(METADATA_GROUP)?, self.replica.last);
         let convert = |row| Ok(row_for_new_ring(row)?);
-        copy_rows(&*rows.snapshot(), &*target.store, METADATA_GROUP, convert)?;
+        copy_rows::<BackupError>(&*rows.snapshot(), &*target.store, METADATA_GROUP, convert)?;
         let ring = NewRing {
             cluster,
             membership: sole_membership(target.node, last)?,
@@ -79,6 +79,6 @@ impl SurvivingMetadata {
 
 fn copy_to_memory(rows: &dyn GroupSnapshot) -> Result<Arc<dyn CheckpointStore>, BackupError> {
     let store = Arc::new(MemoryStore::new());
-    copy_rows(rows, &*store, METADATA_GROUP, |row| Ok(Some(row)))?;
+    copy_rows::<BackupError>(rows, &*store, METADATA_GROUP, |row| Ok(Some(row)))?;
     Ok(store)
 }

@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ringtail_checkpoint::{GroupBatch, GroupKey, RawRow};
+use ringtail_checkpoint::{GroupBatch, GroupKey, RawRow, copy_rows};
 use ringtail_partition::{SiteMachine, StoredPartition, row_for_new_ring, rows_without_history};
 use ringtail_proto::{GroupId, LogIndex, NodeId, SiteGeneration, SiteRow, UnixMillis};
 use ringtail_raft::{CommittedEntry, EntryBody, LogPosition, RestoredLog, sole_membership};
 
-use super::replica::{RecoveryTarget, SurvivingNode, SurvivingReplica, copy_rows};
+use super::replica::{RecoveryTarget, SurvivingNode, SurvivingReplica};
 use crate::BackupError;
 
 /// The newest state of a partition that the survivors hold.
@@ -60,7 +60,7 @@ impl SurvivingPartition {
         let (group, base) = (self.group, self.replica.base);
         let membership = sole_membership(target.node, base)?;
         let mut sites = Vec::new();
-        copy_rows(&*self.replica.rows, &*target.store, group, |row| {
+        copy_rows::<BackupError>(&*self.replica.rows, &*target.store, group, |row| {
             sites.extend(site_of(&row)?);
             Ok(row_for_new_ring(group, row, &membership)?)
         })?;

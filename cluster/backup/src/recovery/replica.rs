@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use ringtail_checkpoint::{CheckpointStore, GroupSnapshot, RawRow};
+use ringtail_checkpoint::{CheckpointStore, GroupSnapshot};
 use ringtail_log::{GroupLog, Position, SegmentLog};
 use ringtail_proto::{GroupId, LogIndex, NodeId};
 use ringtail_raft::{CommittedEntry, LogPosition, RaftError, read_entries};
 
 use crate::BackupError;
 
-/// The maximum number of bytes of rows or log entries in one read.
+/// The maximum number of bytes of log entries in one read.
 const READ_BYTES_MAX: u64 = 1 << 20;
 
 /// The store and log of a surviving node.
@@ -146,26 +146,6 @@ const fn position(stored: Position) -> LogPosition {
         term: stored.term,
         node: stored.node,
         index: stored.index,
-    }
-}
-
-/// Replaces a group's rows with converted copies of `rows`. `convert` returns `None` to omit a row.
-pub(super) fn copy_rows(
-    rows: &dyn GroupSnapshot,
-    store: &dyn CheckpointStore,
-    group: GroupId,
-    mut convert: impl FnMut(RawRow) -> Result<Option<RawRow>, BackupError>,
-) -> Result<(), BackupError> {
-    let mut replacement = store.replace_group(group)?;
-    let mut last = None;
-    loop {
-        let read = rows.rows_after(last.as_deref(), READ_BYTES_MAX)?;
-        let Some((key, _)) = read.last() else {
-            return Ok(replacement.finish()?);
-        };
-        last = Some(key.clone());
-        let converted = read.into_iter().filter_map(|row| convert(row).transpose());
-        replacement.put(converted.collect::<Result<_, _>>()?)?;
     }
 }
 

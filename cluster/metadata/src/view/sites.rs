@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, atomic::Ordering};
 
-use ringtail_proto::{SiteGeneration, SiteId};
+use ringtail_proto::{GroupId, SiteGeneration, SiteId, UnixMillis};
 
 use super::MetadataView;
 use crate::{
@@ -57,6 +57,17 @@ impl MetadataView {
     /// Visits all sites in arbitrary order. There may be a million.
     pub fn for_each_site(&self, visit: impl FnMut(&Arc<Site>)) {
         self.tables().sites.for_each(visit);
+    }
+
+    /// Returns the sites of a group in order, with the times at which they were created.
+    #[must_use]
+    pub fn sites_of_group(&self, group: GroupId) -> Vec<(SiteId, UnixMillis)> {
+        let (slots, mut sites) = (self.slots(), Vec::new());
+        self.for_each_site(|site| {
+            sites.extend((slots.group_of(site.id) == group).then_some((site.id, site.created)));
+        });
+        sites.sort_unstable();
+        sites
     }
 
     /// Returns the number of sites.

@@ -24,7 +24,7 @@ use ringtail_proto::{GroupId, NodeId, SiteId};
 use ringtail_runtime::JobRunner;
 use tokio::time::sleep;
 
-pub use self::store_repair::{remove_directory, sites_of_group};
+pub use self::store_repair::remove_directory;
 use self::throttle::Throttle;
 use crate::{ServiceDeps, ring::ClusterPoller};
 
@@ -137,7 +137,7 @@ impl ScrubService {
 
     /// Returns the sites of a group, in order.
     fn sites_of(&self, group: GroupId) -> Vec<SiteId> {
-        let sites = sites_of_group(&self.deps.metadata.view(), group);
+        let sites = self.deps.metadata.view().sites_of_group(group);
         sites.into_iter().map(|(site, _)| site).collect()
     }
 }

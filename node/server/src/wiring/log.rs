@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use ringtail_log::{LocalDisk, LogError, LogOptions, Promises, SegmentLog, replace_log};
 use ringtail_membership::{
-    MembershipError, MembershipErrorKind, collect_promises, data_directory::DataDirectory,
+    MembershipError, PeerReplicas, data_directory::DataDirectory, query_peer_replicas,
 };
 use ringtail_peers::Peers;
 use ringtail_proto::{GroupId, NodeId};
@@ -37,7 +37,7 @@ impl LogOpener<'_> {
         };
         tracing::error!(error = %damage, "the log is damaged; checking whether other nodes have its entries");
         let is_single_node = self.peers.nodes().is_empty();
-        let promises = self.collect_promises(addresses).await.map_err(|mut error| {
+        let replicas = self.peer_replicas(addresses).await.map_err(|mut error| {
             let advice = match damage {
                 LogError::LostEnd { .. } if is_single_node => {
                     "; on a single node, restore a backup, or delete log/end in the data directory to accept the loss"
@@ -47,21 +47,20 @@ impl LogOpener<'_> {
             error.message = format!("{damage}; {}{advice}", error.message);
             exit_error(error)
         })?;
-        self.replace(&promises)
+        self.replace(&replicas.promises)
     }
 
-    pub(super) async fn collect_promises(
+    pub(super) async fn peer_replicas(
         &self,
         addresses: BTreeMap<NodeId, String>,
-    ) -> Result<BTreeMap<GroupId, Promises>, MembershipError> {
-        let connect = |addresses: &_| match self.peers.set_addresses(addresses) {
-            Ok(()) => Ok(channels(self.peers)),
-            Err(error) => Err(MembershipError {
-                kind: MembershipErrorKind::Failure,
-                message: error.to_string(),
-            }),
+    ) -> Result<PeerReplicas, MembershipError> {
+        let connect = |addresses: &_| {
+            self.peers
+                .set_addresses(addresses)
+                .map_err(MembershipError::failure)?;
+            Ok(channels(self.peers))
         };
-        collect_promises(self.data.identity.node, connect, addresses).await
+        query_peer_replicas(self.data.identity.node, connect, addresses).await
     }
 
     /// Replaces the closed log by one without entries.

@@ -1,7 +1,8 @@
 //! Replacement of a store with which the node cannot start.
 //!
 //! The metadata comes from the second copy of the named rows. In a ring, the node then discards its log, and the leaders
-//! refill its partitions. A node with the only replicas rebuilds them from the archive. The damaged store is deleted last.
+//! refill its partitions. If the other nodes do not confirm that they can, it keeps its log and rebuilds the partitions
+//! from the archive. The damaged store is deleted last.
 
 use std::{fs, io, path::PathBuf, sync::Arc};
 
@@ -16,10 +17,7 @@ use ringtail_metadata::{METADATA_GROUP, MetadataMachine, MetadataView};
 use ringtail_partition::{LogSource as _, SharedLog};
 use ringtail_proto::{GroupId, LogIndex};
 use ringtail_raft::Machine as _;
-use ringtail_services::{
-    archive::ArchiveService,
-    scrub::{remove_directory, sites_of_group},
-};
+use ringtail_services::{archive::ArchiveService, scrub::remove_directory};
 
 use super::{
     log::LogOpener,
@@ -88,20 +86,28 @@ impl StoreReplacement {
         let store = EmbeddedStore::open(&opener.data.rebuilt_store(), options.clone());
         let store: Arc<dyn CheckpointStore> = Arc::new(store.map_err(ExitError::damaged)?);
         write_metadata(&self.named, &*store)?;
-        match opener.collect_promises(self.view().peer_addresses()).await {
-            Ok(promises) => {
+        let peer_error = match opener.peer_replicas(self.view().peer_addresses()).await {
+            Ok(peers) if peers.have_intact_rows => {
                 log.close();
-                opener.replace(&promises)
+                return opener.replace(&peers.promises);
             }
-            // No other node has all entries.
-            Err(error) if error.kind == MembershipErrorKind::DataDirectory => {
-                let (_cut_tail, old) = open_files(opener.data, options).ok().unzip();
-                self.rebuild_partitions(&log, old.as_deref(), &store, archive)
-                    .await?;
-                Ok(log)
+            Err(error) if error.kind != MembershipErrorKind::DataDirectory => Some(error),
+            // This node may have the only copy of some entries or rows.
+            Ok(_) | Err(_) => None,
+        };
+        tracing::warn!("no other node can send all partitions; rebuilding them from the archive");
+        // In this order, the store is dropped before the tail.
+        let (_cut_tail, old) = open_files(opener.data, options).ok().unzip();
+        let rebuilt = self
+            .rebuild_partitions(&log, old.as_deref(), &store, archive)
+            .await;
+        rebuilt.map(|()| log).map_err(|error| match peer_error {
+            Some(mut peer_error) => {
+                peer_error.message = format!("{error}; {}", peer_error.message);
+                exit_error(peer_error)
             }
-            Err(error) => Err(exit_error(error)),
-        }
+            None => error,
+        })
     }
 
     async fn rebuild_partitions(
@@ -111,18 +117,26 @@ impl StoreReplacement {
         store: &Arc<dyn CheckpointStore>,
         archive: &ArchiveService,
     ) -> Result<(), ExitError> {
+        // A log that has all of its entries needs no rows.
+        let needs_rows = |group: &GroupId| {
+            let log = log.group(*group);
+            *group != METADATA_GROUP && log.purged().or(log.forgotten()).is_some()
+        };
+        let sites_of = |group| self.view().sites_of_group(group);
+        // The log's last entries may never be committed, so a site that they delete keeps its rows.
+        let groups = log.groups().into_iter().filter(needs_rows);
+        let groups = Vec::from_iter(groups.map(|group| (group, sites_of(group))));
         self.apply_metadata_log(log).await?;
         let archive = archive.connected().await.map_err(ExitError::damaged)?;
-        for group in log.groups() {
-            // A log that was never purged needs no rows.
-            if group == METADATA_GROUP || log.group(group).purged().is_none() {
-                continue;
-            }
+        for (group, mut sites) in groups {
+            sites.extend(sites_of(group));
+            sites.sort_unstable();
+            sites.dedup_by_key(|(site, _)| *site);
             let named = self.named.get(&group).cloned().unwrap_or_default();
             let damaged = old.and_then(|old| current_rows(old, group, &named));
             let rebuild = PartitionRebuild {
                 group,
-                sites: sites_of_group(&self.view(), group),
+                sites,
                 damaged,
                 log: Arc::clone(log),
                 archive: archive.clone(),
@@ -138,6 +152,9 @@ impl StoreReplacement {
 
     /// Adds the sites that are newer than the copy. Fails if the log does not continue from it.
     async fn apply_metadata_log(&self, log: &Arc<SegmentLog>) -> Result<(), ExitError> {
+        if !log.group(METADATA_GROUP).is_complete() {
+            return Err(ExitError::damaged("the log of the metadata is incomplete"));
+        }
         let last = log
             .group(METADATA_GROUP)
             .last()

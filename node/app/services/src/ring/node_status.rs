@@ -200,7 +200,9 @@ impl Look for NodeStatusService {
         &self,
         request: Request<peer::LogEndsRequest>,
     ) -> Result<Response<peer::LogEndsReply>, Status> {
-        let reply = describe_log(self.raft.log(), &self.metadata.view(), caller(&request)?);
+        let (view, caller) = (self.metadata.view(), caller(&request)?);
+        let is_damaged = |group| self.partitions.is_damaged(group);
+        let reply = describe_log(self.raft.log(), &view, caller, is_damaged);
         Ok(Response::new(reply))
     }
 

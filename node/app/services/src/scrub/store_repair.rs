@@ -1,7 +1,7 @@
-//! The repair of damaged rows that no snapshot replaces: the metadata, and partitions that have only this replica.
+//! The repair of damaged rows that no snapshot replaces: the metadata, and partitions without an intact replica.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fmt::Display,
     fs, io,
     path::{Path, PathBuf},
@@ -9,10 +9,12 @@ use std::{
     time::Duration,
 };
 
-use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore, RawRow, StoreError};
+use ringtail_checkpoint::{
+    CheckpointStore, EmbeddedOptions, EmbeddedStore, RawRow, StoreError, copy_rows,
+};
 use ringtail_history::PartitionRebuild;
-use ringtail_metadata::{METADATA_GROUP, MetadataView};
-use ringtail_proto::{GroupId, SiteId, UnixMillis};
+use ringtail_metadata::METADATA_GROUP;
+use ringtail_proto::{GroupId, NodeId};
 use ringtail_runtime::{Backoff, spawn_blocking, ticker};
 use tokio::time::Instant;
 
@@ -22,17 +24,6 @@ use crate::ApiError;
 const INTERVAL: Duration = Duration::from_secs(2);
 /// The wait after a failed rebuild. Each attempt closes the partition.
 const RETRY: Backoff = Backoff::new(Duration::from_secs(600), Duration::from_secs(24 * 3_600));
-const COPY_BYTES_MAX: u64 = 4 << 20;
-
-/// Returns the sites of a group in order, with the times at which they were created.
-pub fn sites_of_group(view: &MetadataView, group: GroupId) -> Vec<(SiteId, UnixMillis)> {
-    let (slots, mut sites) = (view.slots(), Vec::new());
-    view.for_each_site(|site| {
-        sites.extend((slots.group_of(site.id) == group).then_some((site.id, site.created)));
-    });
-    sites.sort_unstable();
-    sites
-}
 
 /// Deletes a directory if it exists.
 pub fn remove_directory(path: &Path) -> io::Result<()> {
@@ -62,7 +53,7 @@ impl ScrubService {
             for group in self.deps.partitions.hosted() {
                 if !(store.is_damaged(group)
                     && self.deps.archive.is_reachable()
-                    && self.is_only_replica(group))
+                    && self.must_rebuild(group))
                 {
                     continue;
                 }
@@ -76,14 +67,32 @@ impl ScrubService {
         }
     }
 
-    pub(super) fn is_only_replica(&self, group: GroupId) -> bool {
+    fn voters(&self, group: GroupId) -> BTreeSet<NodeId> {
         let replica = self.deps.raft.group(group);
-        replica.is_some_and(|it| {
-            it.members()
-                .voters
-                .into_iter()
-                .eq([self.deps.identity.node])
-        })
+        replica.map(|it| it.members().voters).unwrap_or_default()
+    }
+
+    pub(super) fn is_only_replica(&self, group: GroupId) -> bool {
+        self.voters(group).into_iter().eq([self.deps.identity.node])
+    }
+
+    /// Returns true if no voter is intact, and this node has the lowest id of the damaged ones. The others stay open
+    /// during its rebuild, and then copy its rows.
+    fn must_rebuild(&self, group: GroupId) -> bool {
+        let (node, mut voters) = (self.deps.identity.node, self.voters(group));
+        let waits = |voter| {
+            self.deps
+                .node_health
+                .replica_faults(voter)
+                .is_some_and(|faults| {
+                    if faults.damaged.contains(&group) {
+                        voter > node
+                    } else {
+                        faults.incomplete.contains(&group)
+                    }
+                })
+        };
+        voters.remove(&node) && voters.into_iter().all(waits)
     }
 
     pub(super) async fn named_copy(&self, group: GroupId) -> Result<Vec<RawRow>, ApiError> {
@@ -110,7 +119,11 @@ impl ScrubService {
 
     async fn rebuild(&self, group: GroupId, scratch: PathBuf) -> Result<(), ApiError> {
         let deps = &self.deps;
+        // In a ring, readable rows may be those that a majority has contradicted.
+        let copies_readable_sites = self.is_only_replica(group);
         let _closed = deps.replica_manager.suspended.close(group).await;
+        // A site that this node does not know yet would lose its rows.
+        deps.metadata.read_barrier().await?;
         let damaged = deps
             .store
             .group(group)
@@ -124,8 +137,8 @@ impl ScrubService {
         let target: Arc<dyn CheckpointStore> = Arc::new(target.await?);
         let rebuild = PartitionRebuild {
             group,
-            sites: sites_of_group(&deps.metadata.view(), group),
-            damaged: Some(damaged),
+            sites: deps.metadata.view().sites_of_group(group),
+            damaged: copies_readable_sites.then_some(damaged),
             log: Arc::clone(deps.raft.log()),
             archive: deps.archive.archive(),
             machine: Arc::clone(&deps.machine),
@@ -135,22 +148,13 @@ impl ScrubService {
             .await
             .map_err(ApiError::internal)?;
         let store = Arc::clone(&deps.store);
-        blocking(move || copy_group(group, &*target, &*store)).await
+        blocking(move || {
+            copy_rows::<StoreError>(&*target.group(group)?.snapshot(), &*store, group, |row| {
+                Ok(Some(row))
+            })
+        })
+        .await
     }
-}
-
-fn copy_group(
-    group: GroupId,
-    from: &dyn CheckpointStore,
-    to: &dyn CheckpointStore,
-) -> Result<(), StoreError> {
-    let (snapshot, mut replacement) = (from.group(group)?.snapshot(), to.replace_group(group)?);
-    let mut rows = snapshot.rows_after(None, COPY_BYTES_MAX)?;
-    while let Some((last, _)) = rows.last().cloned() {
-        replacement.put(rows)?;
-        rows = snapshot.rows_after(Some(&last), COPY_BYTES_MAX)?;
-    }
-    replacement.finish()
 }
 
 pub(super) async fn blocking<T: Send + 'static, E: Display + Send + 'static>(
