@@ -119,9 +119,14 @@ impl FetchProgress {
         self.failures.get(&object.path).map(|failure| failure.cause)
     }
 
+    /// Returns true if every peer has answered that it has no intact copy.
+    pub(crate) fn has_no_copy(&self, object: &ArchiveObject) -> bool {
+        self.cause(object) == Some(FailureCause::NoCopy)
+    }
+
     /// See [`ArchiveBacklog::lost`].
     pub(crate) fn is_lost(&self, object: &ArchiveObject) -> bool {
-        self.cause(object) == Some(FailureCause::NoCopy) && object.table() != ArchiveTable::Visits
+        self.has_no_copy(object) && object.table() != ArchiveTable::Visits
     }
 
     pub(crate) fn record_success(&mut self, object: &ArchiveObject) {

@@ -21,7 +21,7 @@ pub struct HistoryOptions {
     /// The number of rows at which a visits object is full. The rows are held in memory until then. 0 disables the
     /// archiving of visits. Default 131,072.
     pub visit_rows_max: usize,
-    /// The time after which visits that no peer can supply are written again. Default 5 minutes.
+    /// The wait for a peer that may have missing visits, after which they are written again. Default 5 minutes.
     pub lost_visits_ms_max: u64,
     /// The time for which a move of a replica waits for an object that no responding peer has. A peer that is down may
     /// never return. Default 30 seconds.

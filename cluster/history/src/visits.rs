@@ -131,7 +131,12 @@ impl Archiver {
         let missing = self.partitions.missing_objects(group)?.into_iter();
         let lost = missing.filter(|object| {
             let since = group_state.irreproducible.get(&object.path);
-            let is_lost = since.is_some_and(|since| since.elapsed() >= lost_after);
+            let has_no_copy = self
+                .fetches
+                .lock()
+                .get(&group)
+                .is_some_and(|it| it.has_no_copy(object));
+            let is_lost = has_no_copy || since.is_some_and(|since| since.elapsed() >= lost_after);
             is_lost && TableKind::from_stored(object.table) == Some(TableKind::Visits)
         });
         let lost: Vec<Bytes> = lost.map(|object| object.path).collect();

@@ -21,7 +21,7 @@ use crate::{
     ring_damage::{flip_bit, node_with_site, open_store, wait_for_finding},
     support::{
         PARTITIONS, TestNode,
-        ring::{SITE, ring_of_three_with, send, wait_for_count, wait_until},
+        ring::{SITE, restart_all, ring_of_three_with, send, wait_for_count, wait_until},
         wait_for, wait_long_for,
     },
 };
@@ -243,4 +243,25 @@ async fn file_is_not_given_up_while_the_scheduled_backups_have_it() {
     let repaired = cli(&node, &["archive", "repair", "--accept-loss"]);
     assert_eq!(repaired["files"][0]["outcome"], "restored", "{repaired}");
     assert_eq!(fs::read(&file).unwrap(), intact);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn events_are_readable_while_a_file_of_visits_is_missing() {
+    let (mut nodes, token) = ring_of_three_with(WITHOUT_SCRUB).await;
+    import(&nodes[0], &[3, 4]);
+    let visits = |data: &Path| files_below(data, "table=visits");
+    wait_until(async || {
+        cli(&nodes[0], &["archive", "seal"]);
+        nodes
+            .iter()
+            .all(|node| !visits(node.data.path()).is_empty())
+    })
+    .await;
+    // The stopped node has the file, so the others wait for it.
+    let _stopped = nodes.pop().unwrap().terminate().await;
+    let delete = |_, data: &Path| visits(data).iter().try_for_each(fs::remove_file).unwrap();
+    let nodes = restart_all(nodes, WITHOUT_SCRUB, delete).await;
+    wait_until(async || count_by_sql(&nodes[0]).await == Some(2)).await;
+    assert!(visits(nodes[0].data.path()).is_empty());
+    wait_for_count(&nodes[1], &token, 2).await;
 }

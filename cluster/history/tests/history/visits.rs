@@ -83,9 +83,21 @@ async fn visits_follow_the_rows_under_any_leader_and_are_not_rewritten_when_unch
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn visits_that_were_lost_with_their_leader_are_written_again() {
+async fn visits_of_a_removed_leader_are_written_again_at_once() {
+    assert_lost_visits_are_written_again(u64::MAX, |ring| ring.peers.remove(1)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn visits_of_an_unreachable_leader_are_written_again_after_the_wait() {
+    assert_lost_visits_are_written_again(0, |ring| ring.peers.disconnect(1)).await;
+}
+
+async fn assert_lost_visits_are_written_again(
+    lost_visits_ms_max: u64,
+    lose_leader: impl Fn(&Ring),
+) {
     let mut ring = Ring::new(HistoryOptions {
-        lost_visits_ms_max: 0,
+        lost_visits_ms_max,
         ..eager()
     });
     let mut nodes = ring.bootstrap_three().await;
@@ -112,7 +124,7 @@ async fn visits_that_were_lost_with_their_leader_are_written_again() {
     })
     .await;
     // No node has fetched the visits, and now none can.
-    ring.peers.remove(1);
+    lose_leader(&ring);
     nodes[1].take_leadership(&nodes[0]).await;
     wait_until("the visits are written again", async || {
         nodes[1].checkpoint().await;

@@ -180,10 +180,12 @@ impl Scanner {
         });
         let missing = self.ring.partitions.missing_objects(group);
         let missing = missing.map_err(unavailable)?;
+        let is_needed = |object: &ArchiveObject| {
+            let has_visits = TableKind::from_stored(object.table) == Some(TableKind::Visits);
+            (!has_visits || matches!(scan.rowset, Rowset::Visits)) && group_scan.may_read(object)
+        };
         // Without another host, the scan itself finds out whether the object is readable.
-        if missing.iter().any(|object| group_scan.may_read(object))
-            && self.ring.hosts_of(group).len() > 1
-        {
+        if missing.iter().any(is_needed) && self.ring.hosts_of(group).len() > 1 {
             return Err(unavailable(format!(
                 "an archive file of partition {group} is damaged or has not been copied to this node yet"
             )));
