@@ -50,7 +50,7 @@ pub use handover::LeadershipHandover;
 pub use join::{JoinOptions, check_same_ring, join};
 pub use leadership::RouteLeadership;
 pub use lifecycle::{LifecycleState, NodeLifecycle, NotReady, ingest_state};
-pub use log_repair::{PeerReplicas, describe_log, query_peer_replicas};
+pub use log_repair::{PeerReplicas, describe_log, expects_recorded_end, query_peer_replicas};
 pub use members::MemberInterceptor;
 pub use membership_guard::MembershipGuard;
 pub use node_health::{ExportFailures, MissingArchiveFiles, NodeHealthMonitor};

@@ -29,6 +29,8 @@ use crate::error::{MembershipError, MembershipErrorKind};
 const WAIT_MAX: Duration = Duration::from_secs(30);
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+/// All binaries of this level or higher record the end of their log.
+const RECORDED_END_LEVEL: u32 = 8;
 
 /// The state of the other members' replicas.
 #[derive(Debug)]
@@ -37,6 +39,15 @@ pub struct PeerReplicas {
     pub promises: BTreeMap<GroupId, Promises>,
     /// Whether each group with damaged rows on a peer has intact rows on another peer.
     pub have_intact_rows: bool,
+}
+
+/// Returns true if a node has recorded the end of its log before. Without that record, its log may lack entries.
+#[must_use]
+pub fn expects_recorded_end(view: &MetadataView, node: NodeId) -> bool {
+    let nodes = view.nodes();
+    nodes
+        .iter()
+        .any(|it| it.id == node && it.feature_level >= RECORDED_END_LEVEL)
 }
 
 /// Describes this node's log to a peer whose own log or store is damaged. Damaged rows are reported only for the

@@ -65,6 +65,11 @@ impl LogEnd {
     }
 }
 
+/// Returns false if the file `end` is missing or invalid, so that opening the log would not notice a lost end. Blocks.
+pub fn has_recorded_end(disk: &dyn Disk, directory: &Path) -> Result<bool, LogError> {
+    Ok(LogEnd::read(disk, directory)?.is_some())
+}
+
 /// The open file of the durable end.
 pub(crate) struct EndFile {
     file: Arc<dyn DiskFile>,

@@ -41,6 +41,7 @@ mod writer;
 
 pub use disk::{Disk, DiskFile};
 pub use driver::LogDriver;
+pub use durable_end::has_recorded_end;
 pub use error::LogError;
 pub use fault_disk::FaultDisk;
 pub use group_log::GroupLog;

@@ -33,6 +33,11 @@ pub fn replace_log(
     options: &LogOptions,
     promises: &BTreeMap<GroupId, Promises>,
 ) -> Result<(), LogError> {
+    let kept = directory.join(KEPT_DIRECTORY);
+    for directory in [directory, &kept] {
+        let created = disk.create_directory(directory);
+        created.map_err(|error| LogError::io("create", directory, error))?;
+    }
     let old = segment_ids(disk, directory)?;
     let recorded = LogEnd::read(disk, directory)?.map(|end| end.segment);
     let last = old.last().copied().max(recorded).unwrap_or(SegmentId(0));
@@ -46,7 +51,6 @@ pub fn replace_log(
     });
     // The skipped number keeps the log from opening until all old segments are gone.
     let new = ActiveSegment::create(disk, directory, last.next().next(), &heads.collect())?;
-    let kept = directory.join(KEPT_DIRECTORY);
     for id in old {
         let path = directory.join(id.file_name());
         let retired = if options.keeps_purged {

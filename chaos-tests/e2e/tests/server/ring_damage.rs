@@ -9,7 +9,10 @@ use std::{
 use anyhow::ensure;
 use reqwest::Method;
 use ringtail_checkpoint::{CheckpointStore as _, EmbeddedOptions, EmbeddedStore};
-use ringtail_harness::data_files::{files_below, newest_segment};
+use ringtail_harness::{
+    data_files::{files_below, newest_segment},
+    file_damage::FileDamage,
+};
 use ringtail_proto::GroupId;
 use serde_json::{Value, json};
 
@@ -106,6 +109,24 @@ async fn single_node_without_the_end_of_its_log_starts_only_if_the_loss_is_accep
 
 #[tokio::test(flavor = "multi_thread")]
 async fn node_without_the_end_of_its_log_does_not_outvote_the_intact_replica() {
+    assert_intact_replica_wins(remove_newest_segment).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: restarts two rings"]
+async fn node_without_the_record_of_its_log_end_does_not_outvote_the_intact_replica() {
+    assert_intact_replica_wins(|data| {
+        FileDamage::Truncated(0.5)
+            .apply(&newest_segment(data).unwrap())
+            .unwrap();
+        flip_bit(&data.join("log/end"), 5);
+    })
+    .await;
+    assert_intact_replica_wins(|data| fs::remove_dir_all(data.join("log")).unwrap()).await;
+}
+
+/// Damages the log of one of the two nodes that have acknowledged 20 events, and starts it beside the third node first.
+async fn assert_intact_replica_wins(damage: impl Fn(&Path)) {
     let (mut nodes, token) = ring_of_three().await;
     let addresses: Vec<String> = nodes.iter().map(|node| node.peer.clone()).collect();
     let behind = nodes.pop().unwrap().terminate().await;
@@ -114,7 +135,7 @@ async fn node_without_the_end_of_its_log_does_not_outvote_the_intact_replica() {
     }
     wait_for_count(&nodes[1], &token, 20).await;
     let (damaged, intact) = (nodes.pop().unwrap().kill(), nodes.pop().unwrap().kill());
-    remove_newest_segment(damaged.path());
+    damage(damaged.path());
     let start = |data, number: usize| {
         let address = addresses[number].clone();
         thread::spawn(move || TestNode::start_in(data, &["--peer", &address]))

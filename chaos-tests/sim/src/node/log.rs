@@ -4,8 +4,8 @@ use std::{path::Path, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use ringtail_checkpoint::CheckpointStore as _;
-use ringtail_log::{LogDriver, LogOptions, SegmentLog, replace_log};
-use ringtail_membership::query_peer_replicas;
+use ringtail_log::{LogDriver, LogOptions, SegmentLog, has_recorded_end, replace_log};
+use ringtail_membership::{expects_recorded_end, query_peer_replicas};
 use ringtail_metadata::{METADATA_GROUP, MetadataMachine};
 use ringtail_partition::StoredPartition;
 use ringtail_raft::{PeerTransport, RaftNode, RaftOptions, SnapshotStaging, TailLimits};
@@ -39,17 +39,20 @@ pub(super) async fn start_raft(
     };
     let staging = SnapshotStaging::open(disk.clone(), Path::new("/snapshots"))?;
     let open = || SegmentLog::open_driven(disk.clone(), directory, options.clone());
-    let intact = match open() {
-        Err(error) if error.is_damage() => None,
-        Ok((log, ..)) if has_lost_rows(host, &log, &staging).await? => None,
-        opened => Some(opened.context("cannot open the log")?),
+    let view = MetadataMachine::open(Arc::new(host.store.clone()))?.view();
+    let intact = if expects_recorded_end(&view, node) && !has_recorded_end(&*disk, directory)? {
+        None
+    } else {
+        match open() {
+            Err(error) if error.is_damage() => None,
+            Ok((log, ..)) if has_lost_rows(host, &log, &staging).await? => None,
+            opened => Some(opened.context("cannot open the log")?),
+        }
     };
     let (log, driver, report) = match intact {
         Some(opened) => opened,
         None => {
-            let mut addresses = MetadataMachine::open(Arc::new(host.store.clone()))?
-                .view()
-                .peer_addresses();
+            let mut addresses = view.peer_addresses();
             addresses.extend(identity.peers.clone());
             let connect = |addresses: &_| {
                 peers.set_addresses(addresses);

@@ -180,7 +180,7 @@ async fn open_storage(
         .check_at_startup(peers, &view)
         .await
         .map_err(exit_error)?;
-    let log = opener.open(known).await?;
+    let log = opener.open(&view, known).await?;
     remove_leftovers(data)?;
     let replacement = match found.check(data.identity.node, &log, staging).await? {
         FoundStore::Open(open) => return Ok((open, log)),

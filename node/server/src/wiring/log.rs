@@ -2,10 +2,14 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ringtail_log::{LocalDisk, LogError, LogOptions, Promises, SegmentLog, replace_log};
-use ringtail_membership::{
-    MembershipError, PeerReplicas, data_directory::DataDirectory, query_peer_replicas,
+use ringtail_log::{
+    LocalDisk, LogError, LogOptions, Promises, SegmentLog, has_recorded_end, replace_log,
 };
+use ringtail_membership::{
+    MembershipError, MembershipErrorKind, PeerReplicas, data_directory::DataDirectory,
+    expects_recorded_end, query_peer_replicas,
+};
+use ringtail_metadata::MetadataView;
 use ringtail_peers::Peers;
 use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::Channels;
@@ -29,8 +33,22 @@ impl LogOpener<'_> {
     /// Opens the log. A damaged log is left unchanged unless the other nodes have all of its entries.
     pub(super) async fn open(
         &self,
+        view: &MetadataView,
         addresses: BTreeMap<NodeId, String>,
     ) -> Result<Arc<SegmentLog>, ExitError> {
+        if expects_recorded_end(view, self.data.identity.node)
+            && !has_recorded_end(&LocalDisk, &self.data.log()).map_err(ExitError::damaged)?
+        {
+            tracing::error!(
+                "log/end is damaged or missing; checking whether other nodes have the log's entries"
+            );
+            match self.peer_replicas(addresses.clone()).await {
+                Ok(replicas) => return self.replace(&replicas.promises),
+                // No better copy exists, so the log is used as it is.
+                Err(error) if error.kind == MembershipErrorKind::DataDirectory => {}
+                Err(error) => return Err(exit_error(error)),
+            }
+        }
         let damage = match open_existing(self.data, &self.options) {
             Err(error) if error.is_damage() => error,
             opened => return opened.map_err(ExitError::damaged),
