@@ -5,13 +5,15 @@ use std::{
     time::{Duration, Instant},
 };
 
+use reqwest::Method;
 use ringtail_harness::process::WorkloadNode;
+use serde_json::json;
 use tokio::time::sleep;
 
 use super::{
     Figure, FigureGoal,
     fixture::NodeFixture,
-    history::{EVENTS, EVENTS_PER_SITE, archive_all, filled_node},
+    history::{EVENTS, EVENTS_PER_SITE, filled_node},
 };
 
 /// Covers the start, and the delay before the first pass.
@@ -22,9 +24,12 @@ const DURATION: Duration = Duration::from_secs(60);
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let (fixture, domains) = filled_node().await?;
     let ingest = fixture.processor_time()?.as_secs_f64();
-    archive_all(&fixture, EVENTS).await?;
     let fixture = fixture
         .restart_with(&[("RINGTAIL_SCRUB_PERCENT_MAX", "0")])
+        .await?;
+    // The shutdown has checkpointed all events, so one request archives them.
+    fixture
+        .admin_request(Method::POST, "/api/v1/archive/seal", json!({}))
         .await?;
     let idle = percent_of_core(&fixture).await?;
     let mut fixture = fixture
