@@ -88,6 +88,8 @@ drop_reasons! {
     UpgradePending = 22, "upgrade_pending";
     /// The request names a source of the site, but its secret is neither the source's nor a write key of the site.
     WrongSecret = 23, "wrong_secret";
+    /// The event refunds or changes an order without a key, and the site accepts sales only with one.
+    KeyRequired = 24, "key_required";
 }
 
 impl DropReason {

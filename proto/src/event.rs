@@ -6,8 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Acquisition, ClientInfo, DropReason, EventId, Geo, Text, UnixMillis, VisitorId};
 
-/// The number of hours after its time at which an event is dropped as too late. Imports are exempt.
+/// The number of hours after its time at which an event is dropped as too late. Imports are exempt, and
+/// [`EventFlags::OWN_TIME`] extends the limit.
 pub const EVENT_AGE_HOURS_MAX: i64 = 72;
+/// The number of days for which a sender may hold back an event that has its own time.
+pub const QUEUED_DAYS_MAX: i64 = 30;
 
 /// One event of one site, ready to be logged.
 #[derive(Clone, Debug)]
@@ -73,6 +76,48 @@ impl EventFlags {
     /// The event was imported from a file of events. Only its id decides whether it is a duplicate, and that id is kept
     /// for as long as the event. The flag requires level 7.
     pub const FROM_EVENT_FILE: u32 = 64;
+    /// All nodes of the ring had feature level 9 when the event arrived, so every replica decides its
+    /// [`Presence`](crate::Presence), takes each attribute of a visit from the first event that knows it, and lets
+    /// orders change. The following flags have no effect without this one.
+    pub const LEVEL_9: u32 = 128;
+    /// The sender stated the event's time, so its id is kept for [`QUEUED_DAYS_MAX`] days.
+    pub const OWN_TIME: u32 = 256;
+    /// The event names a user and came without a write key.
+    pub const UNVERIFIED_USER: u32 = 512;
+    /// The three bits that hold the [`Presence`](crate::Presence) that the sender stated.
+    pub const STATED_PRESENCE: u32 = 7 << 10;
+
+    /// Adds the flags that the rules of a generation set on all events. The rules of level 9 build on those of level 7,
+    /// so they do not apply to older events.
+    #[must_use]
+    pub const fn with_rules(self, rules: u32) -> Self {
+        Self(
+            self.0
+                | if self.is_level_7() {
+                    rules
+                } else {
+                    rules & !Self::LEVEL_9
+                },
+        )
+    }
+
+    /// See [`Self::LEVEL_9`].
+    #[must_use]
+    pub const fn is_level_9(self) -> bool {
+        self.0 & Self::LEVEL_9 != 0
+    }
+
+    /// See [`Self::OWN_TIME`].
+    #[must_use]
+    pub const fn has_own_time(self) -> bool {
+        self.is_level_9() && self.0 & Self::OWN_TIME != 0
+    }
+
+    /// See [`Self::UNVERIFIED_USER`].
+    #[must_use]
+    pub const fn has_unverified_user(self) -> bool {
+        self.is_level_9() && self.0 & Self::UNVERIFIED_USER != 0
+    }
 
     /// See [`Self::FROM_EVENT_FILE`].
     #[must_use]
@@ -169,22 +214,4 @@ impl fmt::Display for CurrencyCode {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(self.as_str())
     }
-}
-
-/// Returns true for the user ids that senders use for visitors who are not logged in. Stored data depends on this list.
-#[must_use]
-pub fn is_placeholder_user(user_id: &[u8]) -> bool {
-    let placeholders = [
-        "[object Object]",
-        "anonymous",
-        "false",
-        "guest",
-        "none",
-        "null",
-        "undefined",
-        "unknown",
-    ];
-    placeholders
-        .iter()
-        .any(|id| user_id.eq_ignore_ascii_case(id.as_bytes()))
 }

@@ -4,21 +4,7 @@ use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
 
-use crate::Text;
-
-/// The shop events that precede an order. Their values are not revenue.
-const BROWSING_EVENTS: [&str; 10] = [
-    "view_item",
-    "view_item_list",
-    "select_item",
-    "add_to_wishlist",
-    "add_to_cart",
-    "remove_from_cart",
-    "view_cart",
-    "begin_checkout",
-    "add_shipping_info",
-    "add_payment_info",
-];
+use crate::{OrderDetails, Text};
 
 /// The fields that a plain page view does not have. An empty string means that the field is absent.
 ///
@@ -56,6 +42,12 @@ pub struct EventExtras {
     /// The Cumulative Layout Shift.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cls_thousandths: Option<u32>,
+    /// The further fields of the order. They require feature level 9.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order: Option<Box<OrderDetails>>,
+    /// The name that the sender gave a shop event, if the event is stored under a standard name.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub sent_name: String,
 }
 
 /// A product in an event. Rows store this type with postcard, so the order of its fields is also a stored format.
@@ -85,19 +77,6 @@ pub struct EventRate {
     pub nanos: u64,
 }
 
-/// The way in which an event is counted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum EventRole {
-    /// The event is part of a visit and nothing else.
-    Plain,
-    /// The event is part of a visit and places an order.
-    Order,
-    /// The event refunds an order. It is not part of a visit.
-    Refund,
-    /// The event links its visitor to a user. It is not part of a visit.
-    Identify,
-}
-
 impl EventExtras {
     /// The maximum number of items in an event.
     pub const ITEMS_MAX: usize = 200;
@@ -114,29 +93,5 @@ impl EventExtras {
     pub fn decode(json: &[u8]) -> Option<Self> {
         let extras: Self = serde_json::from_slice(json).ok()?;
         (extras.items.len() <= Self::ITEMS_MAX).then_some(extras)
-    }
-}
-
-impl EventRole {
-    /// Returns the role of an event with this name and these fields.
-    #[must_use]
-    pub fn of(name: &[u8], has_order_id: bool, has_revenue: bool, has_user_id: bool) -> Self {
-        if has_user_id && name == b"identify" {
-            Self::Identify
-        } else if !has_order_id || name == b"engagement" || Self::is_browsing(name) {
-            Self::Plain
-        } else if name.eq_ignore_ascii_case(b"refund") {
-            Self::Refund
-        } else if has_revenue || name.eq_ignore_ascii_case(b"purchase") {
-            Self::Order
-        } else {
-            Self::Plain
-        }
-    }
-
-    /// Returns true for the names of shop events that precede an order, such as `add_to_cart`.
-    #[must_use]
-    pub fn is_browsing(name: &[u8]) -> bool {
-        BROWSING_EVENTS.iter().any(|known| known.as_bytes() == name)
     }
 }

@@ -135,4 +135,13 @@ features! {
         /// The correction of a group's time after a wrong clock has moved it into the future.
         TimeReset,
     }
+    9 => {
+        /// Events at which nobody is present, orders that change, and the other rules of
+        /// [`EventFlags::LEVEL_9`](crate::EventFlags::LEVEL_9).
+        OrderRecords,
+        /// The totals of orders that remain after their days have expired.
+        ExpiredSales,
+        /// Erasures that spare the other users of a shared device.
+        SharedDeviceErasure,
+    }
 }

@@ -7,13 +7,17 @@ mod drop_reason;
 mod durability;
 mod error_kind;
 mod event;
+mod event_role;
 mod exchange_rate;
 mod extras;
 mod feature;
 mod ids;
 mod import_period;
+mod order_details;
 mod page_name;
 mod page_pattern;
+mod placeholder;
+mod presence;
 mod quota;
 mod row;
 mod site_config;
@@ -29,19 +33,21 @@ pub use attributes::{Acquisition, AttributeGroup, ClientInfo, Geo, StoredField};
 pub use drop_reason::DropReason;
 pub use durability::Durability;
 pub use error_kind::ErrorKind;
-pub use event::{
-    CurrencyCode, EVENT_AGE_HOURS_MAX, Event, EventFlags, Revenue, is_placeholder_user,
-};
+pub use event::{CurrencyCode, EVENT_AGE_HOURS_MAX, Event, EventFlags, QUEUED_DAYS_MAX, Revenue};
+pub use event_role::EventRole;
 pub use exchange_rate::{ExchangeRate, RateTable};
-pub use extras::{EventExtras, EventItem, EventRate, EventRole};
+pub use extras::{EventExtras, EventItem, EventRate};
 pub use feature::{FEATURE_LEVEL, Feature};
 pub use ids::{
     EventId, Generation, GroupId, HourStart, LogIndex, NodeId, SiteGeneration, SiteId, Slot,
     UnixMillis, VisitorId,
 };
 pub use import_period::ImportPeriod;
+pub use order_details::{OrderDetails, OrderStatus};
 pub use page_name::page_name;
 pub use page_pattern::{matches_page, matches_page_exactly};
+pub use placeholder::{is_placeholder_before_level_9, is_placeholder_id};
+pub use presence::{Presence, PresenceEvidence};
 pub use quota::Quota;
 pub use row::{RowReadError, RowReader, RowWrite, SiteRow};
 pub use site_config::{InvalidSetting, SettingsSchema, SiteConfig};

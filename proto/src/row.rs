@@ -38,11 +38,17 @@ pub enum SiteRow {
     Person(u64),
     /// Imported totals of one date (by its start in UTC). The number distinguishes the rows of a date.
     ImportedTotals(HourStart, u64),
+    /// The users of one visitor, by the visitor id.
+    Visitor(u64),
+    /// The totals of the orders and refunds that one expiry deleted, by the end of their period.
+    ExpiredSales(HourStart),
+    /// The ids of the events that state a time in one UTC hour, as written by the checkpoint at an index.
+    TimedIds(HourStart, LogIndex),
 }
 
 impl SiteRow {
     /// The key that sorts after all others.
-    pub const LAST: Self = Self::ImportedTotals(HourStart(i64::MAX), u64::MAX);
+    pub const LAST: Self = Self::TimedIds(HourStart(i64::MAX), LogIndex(u64::MAX));
 }
 
 /// An update or deletion of one row.

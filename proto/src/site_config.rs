@@ -35,6 +35,8 @@ pub struct SiteConfig {
     pub client_ids: bool,
     /// The ISO 4217 code of the reporting currency, or an empty string.
     pub currency: String,
+    /// Whether revenue, orders and refunds count only if they come with a write key.
+    pub sales_need_key: bool,
 }
 
 impl SiteConfig {
@@ -59,6 +61,7 @@ impl Default for SiteConfig {
             embed_origins: Vec::new(),
             client_ids: false,
             currency: String::new(),
+            sales_need_key: false,
         }
     }
 }
@@ -72,6 +75,7 @@ impl SettingsSchema for SiteConfig {
     const LEVELS: &'static [(&'static str, u32)] = &[
         ("client_ids", Feature::ClientIds.level()),
         ("currency", Feature::ExchangeRates.level()),
+        ("sales_need_key", Feature::OrderRecords.level()),
     ];
 
     fn validate(&self) -> Result<(), InvalidSetting> {

@@ -188,7 +188,12 @@ fn events(batch: &WorkloadBatch) -> Vec<Event> {
         }),
         scroll_depth: None,
         engaged_ms: 0,
-        flags: EventFlags(EventFlags::LEVEL_5 | EventFlags::LEVEL_7 | EventFlags::LASTING_VISITOR),
+        flags: EventFlags(
+            EventFlags::LEVEL_5
+                | EventFlags::LEVEL_7
+                | EventFlags::LEVEL_9
+                | EventFlags::LASTING_VISITOR,
+        ),
         dropped: None,
     };
     batch.events.iter().map(event).collect()

@@ -104,7 +104,7 @@ pub use site::{
     GoalCondition, OptionsChange, Site, SiteGoal, SiteOptions,
     deleted_site::DeletedSite,
     erasure::{
-        ERASED_HOURS_MAX, ERASED_VISITORS_MAX, ERASURES_MAX, Erasure, ErasureLocation,
+        DeviceSpan, ERASED_HOURS_MAX, ERASED_VISITORS_MAX, ERASURES_MAX, Erasure, ErasureLocation,
         ErasureStage, ErasureSubject, InPlaceChange,
     },
     generation_set::{

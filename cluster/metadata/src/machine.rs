@@ -40,9 +40,7 @@ use crate::{
     ring::{
         cluster::Cluster,
         group_placement::{GroupPlacement, METADATA_GROUP},
-        ring_state::RingState,
     },
-    site::erasure::Erasure,
     versioned::encode,
     view::MetadataView,
 };
@@ -286,7 +284,7 @@ impl MetadataMachine {
                 self.shared.view.remove_node(node);
             }
             Change::Ring(ring) => {
-                batch.put(&rows::RING, encode(&ring));
+                batch.put(&rows::RING, rows::ring_to_row(&ring));
                 self.shared.view.put_ring_state(ring);
             }
             Change::Token(token) => {
@@ -444,7 +442,7 @@ pub(crate) fn load(snapshot: &dyn GroupSnapshot, view: &MetadataView) -> Result<
     if let Some(cluster) = rows::read::<Cluster>(snapshot, "cluster row", &rows::CLUSTER)? {
         view.put_cluster(Arc::new(cluster));
     }
-    if let Some(ring) = rows::read::<RingState>(snapshot, "ring row", &rows::RING)? {
+    if let Some(ring) = rows::read_ring(snapshot)? {
         view.put_ring_state(ring);
     }
     rows::read_sites(snapshot, |site| view.put_site(Arc::new(site)))?;
@@ -457,10 +455,7 @@ pub(crate) fn load(snapshot: &dyn GroupSnapshot, view: &MetadataView) -> Result<
     rows::read_generation_sets(snapshot, |generation_set| {
         view.put_generation_set(Arc::new(generation_set))
     })?;
-    let family = RowFamily::Erasures;
-    rows::read_extended_family::<Erasure>(snapshot, "erasure row", family, 0, |_, erasure| {
-        view.put_erasure(Arc::new(erasure));
-    })?;
+    rows::read_erasures(snapshot, |erasure| view.put_erasure(Arc::new(erasure)))?;
     rows::read_records(snapshot, |site, records| view.put_records(site, records))?;
     load_cluster_records(snapshot, view)?;
     let family = RowFamily::Retentions;

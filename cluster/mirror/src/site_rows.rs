@@ -17,7 +17,7 @@ const LAST: HourStart = HourStart(i64::MAX);
 const HOT: (SiteRow, SiteRow) = (SiteRow::Hot(u8::MIN), SiteRow::Hot(u8::MAX));
 const HOURS: (SiteRow, SiteRow) = (SiteRow::Rows(FIRST), SiteRow::HourRollup(LAST));
 const IDS: (SiteRow, SiteRow) = (SiteRow::Ids(FIRST, LogIndex(0)), SiteRow::IdFilter(LAST));
-/// Imported lines, sales, orders, people and imported totals.
+/// Imported lines, the ledger and the ids of events with their own time.
 const OTHERS: (SiteRow, SiteRow) = (SiteRow::Lines(FIRST, FIRST), SiteRow::LAST);
 
 /// A row and its value, or `None` if the row was removed.

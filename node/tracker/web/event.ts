@@ -38,6 +38,8 @@ export function track(name: string, options?: EventOptions | null): void {
         $: options.revenue,
         id: options.id || undefined,
         order_id: options.order_id,
+        order: options.order,
+        presence: options.presence,
         items: options.items,
         title: options.title,
         search_term: options.search_term,

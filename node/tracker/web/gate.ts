@@ -29,7 +29,7 @@ export const hooks: Hooks = {
 /** Runs an action now, later, or never if consent is denied. Actions keep their order. */
 export function whenAllowed(action: () => void): void {
   if (settings.consent == null || settings.consent === "true") {
-    if (isLoading) held.push(action);
+    if (isLoading) held = [...held, action];
     else action();
   } else if (settings.consent !== "false") held = [...held, action].slice(-heldEventsMax);
 }

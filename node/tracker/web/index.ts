@@ -6,7 +6,7 @@ import { start } from "./start";
 // The declarations need the extension in projects that use Node's module resolution.
 import type { Config, EventOptions } from "./types.js";
 
-export type { Config, EventOptions, EventResult, Item, Revenue } from "./types.js";
+export type { Config, EventOptions, EventResult, Item, Order, Presence, Revenue } from "./types.js";
 
 const queuedCallsMax = 1_000;
 

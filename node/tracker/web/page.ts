@@ -4,7 +4,7 @@
 export const isLocal = (): boolean => /^(localhost|127(\.\d+){3}|\[::1\]|)$/.test(location.hostname);
 
 /** Returns a pattern that matches any extension in a comma-separated list. */
-export const extensionPattern = (list: string): RegExp => new RegExp("\\.(" + list.replace(/[,\s]+/g, "|") + ")$", "i");
+export const extensionPattern = (list: string): RegExp => RegExp("\\.(" + list.replace(/[,\s]+/g, "|") + ")$", "i");
 
 /** Listens for clicks with the left and middle mouse buttons. */
 export function watchClicks(onClick: (target: Element) => void): void {

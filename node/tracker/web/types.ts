@@ -20,6 +20,29 @@ export interface Revenue {
   rate?: number | string;
 }
 
+/** The further fields of an order. Amounts are in the currency of the event's revenue. */
+export interface Order {
+  status?: "placed" | "refunded" | "cancelled";
+  /** The discount code. */
+  coupon?: string;
+  /** The sum of the discounts. */
+  discount?: number | string;
+  tax?: number | string;
+  shipping?: number | string;
+  /** The sum of all refunds so far. */
+  refunded?: number | string;
+}
+
+/**
+ * The part that the visitor has in an event.
+ *
+ * - `action`: The visitor did something, which ends a bounce.
+ * - `passive`: The page did something, which does not end a bounce.
+ * - `remote`: The event joins a visit if there is one, but starts none.
+ * - `absent`: The event belongs to no visit.
+ */
+export type Presence = "action" | "passive" | "remote" | "absent";
+
 /** The result of the first attempt to send an event. */
 export interface EventResult {
   /** The HTTP status of the response. */
@@ -37,14 +60,17 @@ export interface EventOptions {
   revenue?: Revenue;
   /** An order counts once, however often it is sent. */
   order_id?: string | number;
+  order?: Order;
   /** Up to 200 products. */
   items?: readonly Item[];
   /** Overrides the identified user for this event. */
   user_id?: string | number;
   title?: string;
   search_term?: string;
-  /** False if the event must not turn a bounce into a visit. */
+  /** Whether the event ends a bounce. By default, the node decides by the event's name. */
   interactive?: boolean;
+  /** Takes precedence over `interactive`. */
+  presence?: Presence;
   /** Overrides the page's URL. */
   url?: string;
   callback?: (result: EventResult) => void;

@@ -4296,6 +4296,9 @@ pub struct FollowRequest {
     /// Whether to include duplicate and dropped events.
     #[prost(bool, tag = "4")]
     pub every_verdict: bool,
+    /// Whether to add how reports count each event.
+    #[prost(bool, tag = "5")]
+    pub with_counted: bool,
 }
 /// The position just after an event in the group's log.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

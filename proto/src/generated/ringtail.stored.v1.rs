@@ -295,6 +295,10 @@ pub struct Expiry {
     /// The key of each property slot that the totals refer to.
     #[prost(bytes = "bytes", repeated, tag = "4")]
     pub property_keys: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The encoded totals of the orders that this command deletes. Set only once all nodes have feature
+    /// level 9.
+    #[prost(bytes = "bytes", tag = "5")]
+    pub sales: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct HourTotals {

@@ -78,6 +78,35 @@ pub struct Event {
     /// is hashed together with `name`. Takes precedence over `id`.
     #[prost(string, tag = "23")]
     pub id_text: ::prost::alloc::string::String,
+    /// "action", "passive", "remote" or "absent". Takes precedence over `interactive`. Optional.
+    #[prost(string, tag = "24")]
+    pub presence: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "25")]
+    pub order: ::core::option::Option<OrderFields>,
+}
+/// The further fields of an order. All are optional. Amounts are decimal numbers in its currency.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct OrderFields {
+    /// "placed", "refunded" or "cancelled".
+    #[prost(string, tag = "1")]
+    pub status: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub coupon: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub discount: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub tax: ::prost::alloc::string::String,
+    #[prost(string, tag = "5")]
+    pub shipping: ::prost::alloc::string::String,
+    /// The sum of all refunds so far.
+    #[prost(string, tag = "6")]
+    pub refunded: ::prost::alloc::string::String,
+    /// Up to four IDs under which other senders know the order. They require a write key.
+    #[prost(string, repeated, tag = "7")]
+    pub other_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The time at which the order had these values, if it is not the event's time.
+    #[prost(int64, tag = "8")]
+    pub updated_unix_ms: i64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Revenue {
@@ -1124,6 +1153,22 @@ pub struct SubscribedEvent {
     /// Whether the visitor's hash was derived from the order id.
     #[prost(bool, tag = "45")]
     pub anonymous: bool,
+    /// "action", "passive", "remote" or "absent".
+    #[prost(string, tag = "46")]
+    pub presence: ::prost::alloc::string::String,
+    /// The further fields of the order as a JSON object, with amounts in millionths.
+    #[prost(string, tag = "47")]
+    pub order_details: ::prost::alloc::string::String,
+    /// The name that the sender gave a shop event, if `name` is a standard name instead.
+    #[prost(string, tag = "48")]
+    pub sent_name: ::prost::alloc::string::String,
+    /// The following fields show the event as reports count it. Only exports set them.
+    #[prost(string, tag = "49")]
+    pub counted_name: ::prost::alloc::string::String,
+    #[prost(fixed64, optional, tag = "50")]
+    pub counted_visitor: ::core::option::Option<u64>,
+    #[prost(message, optional, tag = "51")]
+    pub counted_revenue: ::core::option::Option<Revenue>,
 }
 /// Generated client implementations.
 pub mod subscriber_client {

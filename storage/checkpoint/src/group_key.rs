@@ -28,6 +28,9 @@ const SALES: u8 = 12;
 const ORDER: u8 = 13;
 const PERSON: u8 = 14;
 const IMPORTED_TOTALS: u8 = 15;
+const VISITOR: u8 = 16;
+const EXPIRED_SALES: u8 = 17;
+const TIMED_IDS: u8 = 18;
 
 /// The key of one row of a group. Keys sort by kind, then by site and generation, then by the remaining fields. The
 /// site rows of all sites in a group are therefore adjacent, and so are all rollups of one site generation.
@@ -127,6 +130,9 @@ pub(crate) const fn kind_of(row: SiteRow) -> u8 {
         SiteRow::Order(..) => ORDER,
         SiteRow::Person(..) => PERSON,
         SiteRow::ImportedTotals(..) => IMPORTED_TOTALS,
+        SiteRow::Visitor(..) => VISITOR,
+        SiteRow::ExpiredSales(..) => EXPIRED_SALES,
+        SiteRow::TimedIds(..) => TIMED_IDS,
     }
 }
 
@@ -164,6 +170,12 @@ pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
             SiteRow::ImportedTotals(FIRST, u64::MIN),
             SiteRow::ImportedTotals(LAST, u64::MAX),
         )),
+        VISITOR => Some((SiteRow::Visitor(u64::MIN), SiteRow::Visitor(u64::MAX))),
+        EXPIRED_SALES => Some((SiteRow::ExpiredSales(FIRST), SiteRow::ExpiredSales(LAST))),
+        TIMED_IDS => Some((
+            SiteRow::TimedIds(FIRST, LogIndex(u64::MIN)),
+            SiteRow::TimedIds(LAST, LogIndex(u64::MAX)),
+        )),
         _ => None,
     }
 }
@@ -181,12 +193,16 @@ fn put_row(bytes: &mut BytesMut, row: SiteRow) {
             put_hour(bytes, start);
             bytes.put_u32(dimension);
         }
-        SiteRow::Ids(hour, index) => {
+        SiteRow::Ids(hour, index) | SiteRow::TimedIds(hour, index) => {
             put_hour(bytes, hour);
             bytes.put_u64(index.0);
         }
-        SiteRow::IdFilter(hour) | SiteRow::Sales(hour) => put_hour(bytes, hour),
-        SiteRow::Order(hash) | SiteRow::Person(hash) => bytes.put_u64(hash),
+        SiteRow::IdFilter(hour) | SiteRow::Sales(hour) | SiteRow::ExpiredSales(hour) => {
+            put_hour(bytes, hour)
+        }
+        SiteRow::Order(hash) | SiteRow::Person(hash) | SiteRow::Visitor(hash) => {
+            bytes.put_u64(hash)
+        }
         SiteRow::ImportedTotals(date, number) => {
             put_hour(bytes, date);
             bytes.put_u64(number);
@@ -239,6 +255,9 @@ fn take_row(kind: u8, bytes: &mut &[u8]) -> Option<SiteRow> {
         ORDER => SiteRow::Order(bytes.try_get_u64().ok()?),
         PERSON => SiteRow::Person(bytes.try_get_u64().ok()?),
         IMPORTED_TOTALS => SiteRow::ImportedTotals(take_hour(bytes)?, bytes.try_get_u64().ok()?),
+        VISITOR => SiteRow::Visitor(bytes.try_get_u64().ok()?),
+        EXPIRED_SALES => SiteRow::ExpiredSales(take_hour(bytes)?),
+        TIMED_IDS => SiteRow::TimedIds(take_hour(bytes)?, LogIndex(bytes.try_get_u64().ok()?)),
         _ => return None,
     })
 }

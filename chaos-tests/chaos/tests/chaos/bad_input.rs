@@ -192,9 +192,9 @@ async fn absurd_times_are_dropped_with_a_reason_without_affecting_other_events()
     };
     let mut good = event(json!("x"));
     good.as_object_mut().unwrap().remove("time");
-    let four_days_ago = Timestamp::now() - SignedDuration::from_hours(96);
+    let a_month_ago = Timestamp::now() - SignedDuration::from_hours(31 * 24);
     let body = json!({ "site": SITE, "events": [
-        event(json!("1970-01-01T00:00:00Z")), event(json!(four_days_ago.to_string())),
+        event(json!("1970-01-01T00:00:00Z")), event(json!(a_month_ago.to_string())),
         event(json!("yesterday")), event(json!("-9999-01-01T00:00:00Z")), good,
     ] });
     let headers = [("authorization", bearer.as_str())];

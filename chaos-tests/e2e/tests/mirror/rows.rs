@@ -61,6 +61,8 @@ fn is_deterministic(key: &GroupKey) -> bool {
                 | SiteRow::Sales(_)
                 | SiteRow::Order(_)
                 | SiteRow::Person(_)
+                | SiteRow::Visitor(_)
+                | SiteRow::ExpiredSales(_)
         )
     )
 }

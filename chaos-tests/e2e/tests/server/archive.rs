@@ -214,6 +214,17 @@ async fn assert_damaged_object_is_fetched_from_peer(node: &TestNode, token: &str
 }
 
 #[tokio::test]
+async fn an_object_that_a_follower_has_yet_to_copy_is_not_reported_as_damage() {
+    let (nodes, token) = archived_ring_of_three(LOCAL_ARCHIVE).await;
+    let checks = nodes
+        .iter()
+        .map(|node| call_api(node, &token, Method::POST, "/api/v1/archive/verify"));
+    for check in futures::future::join_all(checks).await {
+        assert_eq!(check["wrong"], 0, "{check:#}");
+    }
+}
+
+#[tokio::test]
 async fn archive_of_another_ring_is_rejected() {
     let theirs = start(Host::InProcess);
     let (data, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());

@@ -127,7 +127,8 @@ async fn orders_from_a_browser_a_server_and_an_app_count_once() {
     assert_eq!(rows(&node, &[], "users").await, json!([[1]]));
     assert_eq!(
         amounts(&node, "item:name", "item_revenue").await,
-        json!([["Cup", "$300.00"], ["Pan", "$24.00"]])
+        json!([["Cup", "$300.00"]]),
+        "the items of a browser must not change an order with a key"
     );
     check_page_details(&node).await;
 }
@@ -192,7 +193,7 @@ async fn orders_and_their_settings_are_rejected_below_level_7() {
 }
 
 #[tokio::test]
-async fn the_copies_of_an_order_and_of_its_refund_complete_each_other() {
+async fn a_browser_supplies_only_the_visit_of_an_order_with_a_key() {
     let node = node_with_site(Host::InProcess, "UTC", &[]).await;
     assert_eq!(patch_status(&node, json!({"currency": "USD"})).await, 200);
     let pounds =
@@ -214,10 +215,10 @@ async fn the_copies_of_an_order_and_of_its_refund_complete_each_other() {
     batch(&node, json!([{"name": "identify", "user_id": "other"}])).await;
     assert_eq!(
         amounts(&node, "visit:source", "net_revenue").await,
-        json!([["radio", "$40.00"]])
+        json!([["radio", "£20.00"]])
     );
     assert_eq!(
         rows(&node, &["visit:visitor_type"], "visits").await,
-        json!([["(unknown)", 2]])
+        json!([["(unknown)", 1]])
     );
 }

@@ -19,13 +19,13 @@ use crate::support::{TestNode, wait_for};
 const ALERTS: &str = "/api/v1/sites/shop.test/alerts";
 const REPORTS: &str = "/api/v1/sites/shop.test/reports";
 /// Makes a node check alerts every second and allows webhooks to localhost.
-const FAST_ALERTS: [(&str, &str); 2] = [
+pub(crate) const FAST_ALERTS: [(&str, &str); 2] = [
     ("RINGTAIL_ALERT_CHECK_SECONDS", "1"),
     ("RINGTAIL_WEBHOOK_NETWORKS", "[127.0.0.1/32]"),
 ];
 
 /// Returns the document with the given fields set.
-fn with_fields(mut document: Value, fields: Value) -> Value {
+pub(crate) fn with_fields(mut document: Value, fields: Value) -> Value {
     let fields = fields.as_object().unwrap().clone();
     document.as_object_mut().unwrap().extend(fields);
     document

@@ -28,6 +28,7 @@ mod logs;
 mod memory;
 mod names;
 mod numbers;
+mod one_number;
 mod oracle;
 mod probe;
 mod probes;

@@ -709,3 +709,36 @@ async fn unchanged_rules_reproduce_the_same_state_on_every_replica() {
         .await;
     }
 }
+
+#[tokio::test]
+async fn history_from_before_level_9_changes_only_when_the_offered_reprocessing_is_served() {
+    let older = [LOCAL_ARCHIVE, &[("RINGTAIL_FEATURE_LEVEL_MAX", "8")]].concat();
+    let node = TestNode::start_on(Host::Process, &older);
+    add_site(&node, SITE).await;
+    let events = json!([
+        {"name": "pageview", "visitor": "a", "url": format!("https://{SITE}/")},
+        {"name": "charge", "user_id": "kim", "interactive": false, "order_id": "1", "revenue": {"amount": 9, "currency": "EUR"}},
+    ]);
+    node.admin(
+        Method::POST,
+        "/api/v1/events",
+        json!({"site": SITE, "events": events}),
+    )
+    .await;
+    let node = TestNode::start_with(node.kill(), &[], LOCAL_ARCHIVE);
+    wait_for_latest_features(&node).await;
+    let state = async |domain: &str| {
+        let site = node
+            .admin(Method::GET, &format!("/api/v1/sites/{domain}"), Value::Null)
+            .await;
+        let query =
+            json!({"site_id": domain, "date_range": "all", "metrics": ["visits", "orders"]});
+        json!([site["has_older_definitions"], node.metrics(query).await])
+    };
+    add_site(&node, "new.test").await;
+    assert_eq!(state("new.test").await, json!([false, [0, 0]]));
+    cli(&node, &["reprocess", "--site", SITE]);
+    assert_eq!(state(SITE).await, json!([true, [2, 1]]));
+    cli(&node, &["reprocess", "switch", "--site", SITE]);
+    assert_eq!(state(SITE).await, json!([false, [1, 1]]));
+}

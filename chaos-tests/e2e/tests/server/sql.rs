@@ -41,12 +41,12 @@ async fn try_to_connect(node: &TestNode, key: &str) -> Result<Client, Error> {
     Ok(client)
 }
 
-async fn connect(node: &TestNode, key: &str) -> Client {
+pub(crate) async fn connect(node: &TestNode, key: &str) -> Client {
     try_to_connect(node, key).await.unwrap()
 }
 
 /// Runs a statement and returns its rows, with the values separated by spaces.
-async fn rows(client: &Client, sql: &str) -> Vec<String> {
+pub(crate) async fn rows(client: &Client, sql: &str) -> Vec<String> {
     let messages = client.simple_query(sql).await;
     let messages = messages.unwrap_or_else(|error| panic!("{sql}: {error:?}"));
     let rows = messages.iter().filter_map(|message| match message {

@@ -30,7 +30,8 @@ async fn send_orders(node: &TestNode, users: &[&str]) {
     let events = (1..).zip(users).map(|(number, user)| {
         let time = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(5 * number);
         json!({
-            "id": user, "order_id": user, "visitor": user, "user_id": user, "name": "purchase",
+            "id": user, "order_id": user, "visitor": format!("laptop of {user}"), "user_id": user,
+            "name": "purchase",
             "url": format!("https://{SITE}/thanks"), "time": time.to_string(),
             "revenue": {"amount": 10 * number, "currency": "EUR"},
         })

@@ -124,7 +124,7 @@ pub fn begin_new_ring(store: &dyn CheckpointStore, ring: NewRing) -> Result<u32,
     let cluster = cluster.ok_or(MetadataError::NotInitialised)?;
     let head: Option<Head> = rows::read(&*found, "head row", &rows::HEAD)?;
     let mut head = head.ok_or(MetadataError::NotInitialised)?;
-    let before: Option<RingState> = rows::read(&*found, "ring row", &rows::RING)?;
+    let before = rows::read_ring(&*found)?;
     let before = before.unwrap_or_default();
     let position = head.position.map(LogPosition::from);
     let record = AuditRecord {
@@ -156,7 +156,7 @@ pub fn begin_new_ring(store: &dyn CheckpointStore, ring: NewRing) -> Result<u32,
         last_token: 0,
         ..before
     };
-    batch.put(&rows::RING, encode(&state));
+    batch.put(&rows::RING, rows::ring_to_row(&state));
     batch.put(&rows::MEMBERSHIP, rows::membership_to_row(&ring.membership));
     group.commit(batch).map_err(MetadataError::storage)?;
     Ok(before.feature_gate)
@@ -182,6 +182,7 @@ mod tests {
             subject: ErasureSubject::Visitor(vec![1]),
             requested_at: UnixMillis(5),
             visitors: Vec::new(),
+            shared_devices: Vec::new(),
             until: UnixMillis(6),
             generation: 1,
             stage,

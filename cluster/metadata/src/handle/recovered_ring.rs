@@ -13,7 +13,7 @@ use crate::{
         self,
         rows::{self, Head},
     },
-    ring::{group_placement::METADATA_GROUP, ring_state::RingState},
+    ring::group_placement::METADATA_GROUP,
     site::{Site, generation_set::SiteGenerationSet},
     versioned::encode,
     view::MetadataView,
@@ -33,12 +33,12 @@ pub fn reserve_node_ids(
 ) -> Result<(), MetadataError> {
     let group = store.group(METADATA_GROUP);
     let group = group.map_err(MetadataError::storage)?;
-    let state: Option<RingState> = rows::read(&*group.snapshot(), "ring row", &rows::RING)?;
+    let state = rows::read_ring(&*group.snapshot())?;
     let mut state = state.unwrap_or_default();
     let greatest = old.nodes().last().map_or(0, |node| node.id.0);
     state.last_node = old.ring_state().last_node.max(greatest);
     let mut batch = GroupBatch::new();
-    batch.put(&rows::RING, encode(&state));
+    batch.put(&rows::RING, rows::ring_to_row(&state));
     group.commit(batch).map_err(MetadataError::storage)
 }
 

@@ -221,6 +221,7 @@ mod tests {
             subject: ErasureSubject::Visitor(vec![id]),
             requested_at: UnixMillis(5),
             visitors: Vec::new(),
+            shared_devices: Vec::new(),
             until: UnixMillis(6),
             generation: 1,
             stage,

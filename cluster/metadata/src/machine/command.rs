@@ -22,7 +22,7 @@ use crate::{
     },
     site::{
         GoalCondition, OptionsChange,
-        erasure::{ErasureLocation, ErasureSubject, InPlaceChange},
+        erasure::{DeviceSpan, ErasureLocation, ErasureSubject, InPlaceChange},
         generation_set::RedactedRules,
     },
     versioned::{decode, encode},
@@ -349,6 +349,13 @@ pub enum MetadataCommand {
     },
     /// Sets the metadata's time back, after a wrong clock has moved it into the future.
     ResetTime { to: UnixMillis },
+    /// Like [`Self::ResolveErasure`], for a user who shares devices with others.
+    ResolveSharedErasure {
+        erasure: ErasureId,
+        visitors: Vec<u64>,
+        shared_devices: Vec<DeviceSpan>,
+        until: UnixMillis,
+    },
 }
 
 impl MetadataCommand {
@@ -367,6 +374,7 @@ impl MetadataCommand {
                 }
                 | Self::ConfirmSettingsDelivered { .. }
                 | Self::ConfirmGroupConverged { .. }
+                | Self::ResolveSharedErasure { .. }
                 | Self::ResolveErasure { .. }
                 | Self::BeginErasure { .. }
                 | Self::ActivateErasure { .. }
@@ -413,6 +421,7 @@ impl MetadataCommand {
             | Self::RestoreSite { .. }
             | Self::PurgeDeletedSite { .. } => Feature::RestorableSites,
             Self::ResetTime { .. } => Feature::TimeReset,
+            Self::ResolveSharedErasure { .. } => Feature::SharedDeviceErasure,
             _ => return None,
         })
     }
@@ -442,6 +451,7 @@ impl MetadataCommand {
             | Self::RecordBackup { .. }
             | Self::Erase { .. }
             | Self::DeleteSite { .. }
+            | Self::ResolveSharedErasure { .. }
             | Self::ResolveErasure { .. }
             | Self::RejectErasure { .. }
             | Self::ActivateErasure { .. }
@@ -660,6 +670,9 @@ impl fmt::Display for MetadataCommand {
                 write!(formatter, "let the retention of site {site} delete visits")
             }
             Self::ResolveErasure {
+                erasure, visitors, ..
+            }
+            | Self::ResolveSharedErasure {
                 erasure, visitors, ..
             } => write!(
                 formatter,

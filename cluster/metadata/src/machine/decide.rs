@@ -219,7 +219,13 @@ pub(crate) fn decide(
             erasure,
             visitors,
             until,
-        } => rules.resolve_erasure(erasure, visitors, until),
+        } => rules.resolve_erasure(erasure, visitors, Vec::new(), until),
+        MetadataCommand::ResolveSharedErasure {
+            erasure,
+            visitors,
+            shared_devices,
+            until,
+        } => rules.resolve_erasure(erasure, visitors, shared_devices, until),
         MetadataCommand::RejectErasure { erasure, reason } => rules.reject_erasure(erasure, reason),
         MetadataCommand::BeginErasure {
             site,

@@ -13,7 +13,8 @@ use crate::{
     },
     site::{
         erasure::{
-            ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, ErasureSubject, InPlaceChange,
+            DeviceSpan, ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, ErasureSubject,
+            InPlaceChange,
         },
         generation_set::RedactedRules,
     },
@@ -83,6 +84,7 @@ impl CommandRules<'_> {
         &self,
         id: ErasureId,
         visitors: Vec<u64>,
+        shared_devices: Vec<DeviceSpan>,
         until: UnixMillis,
     ) -> Result<Decision, MetadataError> {
         let erasure = self.erasure(id)?;
@@ -91,6 +93,7 @@ impl CommandRules<'_> {
         }
         Decision::erasure(Erasure {
             visitors,
+            shared_devices,
             until,
             stage: ErasureStage::Resolved,
             ..erasure
@@ -340,6 +343,7 @@ impl CommandRules<'_> {
             subject,
             requested_at: self.at,
             visitors: Vec::new(),
+            shared_devices: Vec::new(),
             until: self.at,
             generation: 0,
             stage: ErasureStage::Requested,

@@ -309,6 +309,9 @@ impl CommandRules<'_> {
         }
         let changed = RingState {
             feature_gate: level,
+            level_9_since: ring
+                .level_9_since
+                .or((level >= Feature::OrderRecords.level()).then_some(self.at)),
             ..ring
         };
         let mut changes = Vec::new();

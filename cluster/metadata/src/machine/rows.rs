@@ -39,6 +39,7 @@ use crate::{
     ids::{ErasureId, JoinTokenId, KeyId},
     records::record::SiteRecords,
     ring::node::Node,
+    ring::ring_state::RingState,
     site::{Site, generation_set::SiteGenerationSet, site_retention::SiteRetention},
     versioned,
 };
@@ -66,6 +67,8 @@ const AUDIT: &[u8] = b"audit/";
 const NODE_VERSION: u8 = 2;
 /// The version of rows that have trailing fields which version 1 lacks.
 const EXTENDED_VERSION: u8 = 2;
+/// The version of the row of an erasure with shared devices.
+const SHARED_ERASURE_VERSION: u8 = 3;
 
 /// The row that every batch writes: the applied position and the id counters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -249,6 +252,23 @@ pub(crate) fn read_extended_family<T: DeserializeOwned>(
     })
 }
 
+/// Reads all erasures, in any row version.
+pub(crate) fn read_erasures(
+    snapshot: &dyn GroupSnapshot,
+    mut visit: impl FnMut(Erasure),
+) -> Result<(), MetadataError> {
+    read_family_with(
+        snapshot,
+        RowFamily::Erasures,
+        0,
+        erasure_from_row,
+        |_, erasure| {
+            visit(erasure);
+            ControlFlow::Continue(())
+        },
+    )
+}
+
 /// Reads all nodes.
 pub(crate) fn read_nodes(
     snapshot: &dyn GroupSnapshot,
@@ -390,6 +410,17 @@ pub(crate) fn site_from_row(row: &[u8]) -> Result<Site, MetadataError> {
     decode_extended::<_, 2>("site row", row)
 }
 
+/// Encodes the ring's row. Version 1 ends before [`RingState::level_9_since`].
+pub(crate) fn ring_to_row(ring: &RingState) -> Bytes {
+    encode_extended::<_, 1>(ring, ring.level_9_since.is_some())
+}
+
+pub(crate) fn read_ring(snapshot: &dyn GroupSnapshot) -> Result<Option<RingState>, MetadataError> {
+    let row = snapshot.get(&RING).map_err(MetadataError::storage)?;
+    row.map(|row| decode_extended::<_, 1>("ring row", &row))
+        .transpose()
+}
+
 /// Encodes a retention's row. Version 1 ends before [`SiteRetention::keeps_visits`].
 pub(crate) fn retention_to_row(retention: &SiteRetention) -> Bytes {
     encode_extended::<_, 1>(retention, retention.keeps_visits)
@@ -405,14 +436,23 @@ pub(crate) fn audit_to_row(record: &AuditRecord) -> Bytes {
     encode_extended::<_, 1>(record, record.site.is_some())
 }
 
-/// Encodes an erasure's row. Version 1 ends before [`Erasure::in_place`].
+/// Encodes an erasure's row. Version 1 ends before [`Erasure::in_place`], and version 2 after it.
 pub(crate) fn erasure_to_row(erasure: &Erasure) -> Bytes {
-    encode_extended::<_, 1>(erasure, erasure.in_place.is_some())
+    if !erasure.shared_devices.is_empty() {
+        return versioned::encode_as(SHARED_ERASURE_VERSION, erasure);
+    }
+    let row = encode_extended::<_, 1>(erasure, erasure.in_place.is_some());
+    row.slice(..row.len() - 1)
 }
 
 /// Decodes the output of [`erasure_to_row`].
 pub(crate) fn erasure_from_row(row: &[u8]) -> Result<Erasure, MetadataError> {
-    decode_extended::<_, 1>("erasure row", row)
+    match row.first() {
+        Some(&SHARED_ERASURE_VERSION) => {
+            versioned::decode_as(SHARED_ERASURE_VERSION, "erasure row", row)
+        }
+        _ => decode_extended::<_, 1>("erasure row", &[row, &[0]].concat()),
+    }
 }
 
 /// Encodes a value whose last `FIELDS` fields were added in version 2. If they are all empty, each encodes as one zero

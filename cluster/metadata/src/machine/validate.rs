@@ -12,6 +12,7 @@ use crate::{
     error::MetadataError,
     fields::{NAME_BYTES_MAX, check_list_length, check_name, check_text},
     machine::{command::MetadataCommand, validate_records::validate_cluster_write},
+    records::import::IMPORTS_MAX,
     ring::{cluster::Limits, node::NodeAddresses},
     site::{
         GoalCondition, OptionsChange,
@@ -101,10 +102,18 @@ pub(crate) fn validate(command: &MetadataCommand) -> Result<(), MetadataError> {
         | MetadataCommand::ResolveErasure { visitors, .. } => {
             check_list_length("visitors", visitors.len(), ERASED_VISITORS_MAX)
         }
+        MetadataCommand::ResolveSharedErasure {
+            visitors,
+            shared_devices,
+            ..
+        } => {
+            let entries = visitors.len() + shared_devices.len();
+            check_list_length("visitors", entries, ERASED_VISITORS_MAX)
+        }
         MetadataCommand::Erase {
             subject: ErasureSubject::Imports(sources),
             ..
-        } => check_list_length("imports", sources.len(), crate::records::import::IMPORTS_MAX),
+        } => check_list_length("imports", sources.len(), IMPORTS_MAX),
         MetadataCommand::RejectErasure { reason, .. } => check_text("reason", reason, REASON_BYTES_MAX),
         MetadataCommand::BeginErasure { redacted_rules, .. } => {
             check_rules_size(&redacted_rules.rules)?;

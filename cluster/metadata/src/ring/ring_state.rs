@@ -1,5 +1,6 @@
 //! Ring-wide state other than nodes and groups.
 
+use ringtail_proto::UnixMillis;
 use serde::{Deserialize, Serialize};
 
 /// The `ring` row, which is absent in a ring that never had a second node.
@@ -12,6 +13,8 @@ pub(crate) struct RingState {
     pub(crate) replicas_max: u8,
     /// The minimum feature level of a joining node.
     pub(crate) feature_gate: u32,
+    /// The time at which the gate reached level 9. Earlier events were counted under other definitions.
+    pub(crate) level_9_since: Option<UnixMillis>,
 }
 
 impl Default for RingState {
@@ -21,6 +24,7 @@ impl Default for RingState {
             last_token: 0,
             replicas_max: 3,
             feature_gate: 0,
+            level_9_since: None,
         }
     }
 }

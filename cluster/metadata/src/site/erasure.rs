@@ -100,6 +100,17 @@ pub struct InPlaceChange {
     pub hours: BTreeSet<HourStart>,
 }
 
+/// A period in which a visitor's events without a user id belong to an erased user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeviceSpan {
+    /// The hash of the visitor.
+    pub visitor: u64,
+    /// The first instant of the period.
+    pub from: UnixMillis,
+    /// The last instant of the period.
+    pub until: UnixMillis,
+}
+
 /// An erasure and its progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[allow(missing_docs)]
@@ -122,6 +133,8 @@ pub struct Erasure {
     pub cleared: BTreeMap<NodeId, BTreeMap<ErasureLocation, UnixMillis>>,
     /// Set if the subject was erased in place.
     pub in_place: Option<InPlaceChange>,
+    /// The times at which the user had devices that other users have too.
+    pub shared_devices: Vec<DeviceSpan>,
 }
 
 impl Erasure {

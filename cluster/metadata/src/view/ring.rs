@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_proto::{GroupId, NodeId, SiteId};
+use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis};
 use ringtail_ring::SlotTable;
 
 use super::{MetadataView, Tables};
@@ -22,6 +22,13 @@ use crate::{
 };
 
 impl MetadataView {
+    /// Returns the time at which the ring reached feature level 9, if a site existed before it.
+    #[must_use]
+    pub fn upgraded_to_level_9(&self, site: SiteId) -> Option<UnixMillis> {
+        let since = self.ring_state().level_9_since?;
+        (self.site(site)?.created < since).then_some(since)
+    }
+
     /// Returns all nodes, ordered by id and including those that have left.
     #[must_use]
     pub fn nodes(&self) -> Vec<Arc<Node>> {

@@ -130,6 +130,14 @@ impl MaintenancePlan {
     }
 }
 
+/// Returns how long a site's late events wait. A checkpoint takes time in proportion to the site's size, so a large site
+/// collects more events for each.
+fn late_wait_ms(status: &SiteStatusSnapshot) -> u64 {
+    const WAIT_MS_MIN: u64 = 4_000;
+    const BYTES_PER_MS: u64 = 2 << 10;
+    WAIT_MS_MIN + status.hot_state_bytes / BYTES_PER_MS
+}
+
 fn checkpoint_reason(
     status: &SiteStatusSnapshot,
     input: MaintenanceInput,
@@ -149,7 +157,7 @@ fn checkpoint_reason(
         Some(CheckpointReason::Requested)
     } else if status
         .late_at_ms
-        .is_some_and(|since_ms| age(since_ms) >= options.late_age_ms_max)
+        .is_some_and(|since_ms| age(since_ms) >= late_wait_ms(status).min(options.late_age_ms_max))
     {
         Some(CheckpointReason::Late)
     } else if log_bytes >= options.dirty_log_bytes_max {
@@ -242,6 +250,22 @@ mod tests {
         let statuses: Vec<_> = (1..).map(site).zip(statuses.iter().copied()).collect();
         let plan = MaintenancePlan::compute(&statuses, input, &options());
         assert_eq!(plan.to_string(), expect);
+    }
+
+    #[test]
+    fn late_event_waits_a_few_seconds_by_default() {
+        let late = SiteStatusSnapshot {
+            late_at_ms: Some(0),
+            hot_state_bytes: 1 << 20,
+            ..DIRTY
+        };
+        let checkpoints = [3_000, 5_000].map(|now_ms| {
+            let input = MaintenanceInput { now_ms, ..INPUT };
+            MaintenancePlan::compute(&[(site(1), late)], input, &PartitionOptions::default())
+                .checkpoints
+                .len()
+        });
+        assert_eq!(checkpoints, [0, 1]);
     }
 
     #[test]

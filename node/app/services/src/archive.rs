@@ -6,7 +6,7 @@ mod former_groups;
 mod removals;
 mod store;
 
-use std::{future::ready, sync::Arc};
+use std::{collections::BTreeSet, future::ready, sync::Arc, time::Duration};
 
 use futures::{StreamExt as _, stream};
 use ringtail_api_model::{
@@ -18,6 +18,7 @@ use ringtail_history::Archiver;
 use ringtail_metadata::Scope;
 use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, GroupId, UnixMillis, stored::ArchiveObject};
+use tokio::time::{Instant, sleep};
 
 use crate::{
     access::{AccessControl, ApiCaller},
@@ -32,6 +33,9 @@ pub use store::ArchiveService;
 
 /// The maximum number of objects verified concurrently. Each is held in memory.
 const CONCURRENT_VERIFICATIONS_MAX: usize = 2;
+/// How long a verification waits for objects that this node has yet to copy from a peer.
+const COPY_WAIT_MAX: Duration = Duration::from_secs(10);
+const COPY_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Administers the archive of the groups that this node hosts.
 #[derive(Clone)]
@@ -90,7 +94,9 @@ impl ArchiveAdminService {
     pub async fn verify(&self, caller: &ApiCaller) -> Result<ArchiveCheckDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let archive = self.require_archive()?;
-        let verified = stream::iter(self.all_objects()).map(|object| {
+        let objects = self.all_objects();
+        self.wait_for_copies(&objects).await;
+        let verified = stream::iter(objects).map(|object| {
             let (archive, archiver) = (Arc::clone(&archive), self.archive_service.archiver());
             async move {
                 let verified = verify(&archive, &object).await;
@@ -108,6 +114,20 @@ impl ArchiveAdminService {
                 .count(),
             objects,
         })
+    }
+
+    /// Waits until this node has fetched `objects`. The manifest lists an object as soon as the leader has written it,
+    /// so a healthy follower lacks the newest ones for a moment.
+    async fn wait_for_copies(&self, objects: &[ArchiveObject]) {
+        let paths: BTreeSet<_> = objects.iter().map(|object| &object.path).collect();
+        let is_waiting = |group: GroupId| {
+            let missing = self.partitions.missing_objects(group).unwrap_or_default();
+            missing.iter().any(|object| paths.contains(&object.path))
+        };
+        let deadline = Instant::now() + COPY_WAIT_MAX;
+        while self.partitions.hosted().into_iter().any(is_waiting) && Instant::now() < deadline {
+            sleep(COPY_POLL_INTERVAL).await;
+        }
     }
 
     fn all_objects(&self) -> Vec<ArchiveObject> {

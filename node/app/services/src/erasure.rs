@@ -221,7 +221,11 @@ impl ErasureService {
             asked: api_time(erasure.requested_at),
             until: (!is_site && erasure.stage != ErasureStage::Requested)
                 .then_some(api_time(erasure.until)),
-            linked_visitors: erasure.visitors.len(),
+            linked_visitors: erasure.visitors.len()
+                + erasure
+                    .shared_devices
+                    .chunk_by(|one, other| one.visitor == other.visitor)
+                    .count(),
             state,
             reason: match &erasure.stage {
                 ErasureStage::Rejected(reason) => Some(reason.clone()),

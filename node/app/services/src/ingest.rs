@@ -169,6 +169,7 @@ fn rules_input(site: &Site, feature_level: u32, quota: &Quota) -> SiteRulesInput
         keeps_percent_encoding: feature_level < Feature::NormalizedPages.level(),
         hashes_whole_addresses: feature_level < Feature::NetworkHashes.level(),
         lacks_extras: feature_level < Feature::Extras.level(),
+        lacks_order_records: feature_level < Feature::OrderRecords.level(),
         sketch_key: settings.sketch_key,
         config: Arc::clone(&site.config),
         is_suspended: quota.suspended,
@@ -190,6 +191,7 @@ pub(crate) fn mark_rules(events: &mut [Event], metadata_view: &MetadataView) {
     let rules = [
         (Feature::EventLists, EventFlags::LEVEL_5),
         (Feature::Extras, EventFlags::LEVEL_7),
+        (Feature::OrderRecords, EventFlags::LEVEL_9),
     ];
     let enabled = rules
         .into_iter()
@@ -197,6 +199,18 @@ pub(crate) fn mark_rules(events: &mut [Event], metadata_view: &MetadataView) {
     let flags = enabled.fold(0, |flags, (_, flag)| flags | flag);
     for event in events {
         event.flags.0 |= flags;
+    }
+}
+
+/// Keeps the limit of 72 hours for events from before level 9. Their ids were not stored for 30 days, so
+/// a resent copy would count again.
+fn limit_age_before_upgrade(site: SiteId, events: &mut [Event], metadata_view: &MetadataView) {
+    if events.iter().any(|event| event.flags.has_own_time())
+        && let Some(since) = metadata_view.upgraded_to_level_9(site)
+    {
+        for event in events.iter_mut().filter(|event| event.time < Some(since)) {
+            event.flags.0 &= !EventFlags::OWN_TIME;
+        }
     }
 }
 
@@ -208,6 +222,7 @@ impl EventSink for RouterSink {
         mut events: Vec<Event>,
     ) -> Result<Box<dyn SinkSubmission>, SinkError> {
         mark_rules(&mut events, &self.metadata_view);
+        limit_age_before_upgrade(site, &mut events, &self.metadata_view);
         let submission = self.router.submit(site, events, None).map_err(sink_error)?;
         Ok(Box::new(RouterSubmission(submission)))
     }

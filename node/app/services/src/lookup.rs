@@ -54,15 +54,17 @@ impl EventLookupService {
         }
         // The ID 0 means that none was sent, so it matches no event.
         let id = parse_event_id(id, name.unwrap_or_default()).unwrap_or(EventId(0));
-        let found = match self.find_local(site, id).await {
-            Err(error) if error.allows_failover() => self.find_remote(site, id).await,
-            found => found,
-        }?;
-        if found.is_empty() {
-            self.not_accepted(site, id)
-        } else {
-            Ok(found)
+        // The gateway inverts the IDs of events without a key that must not hide one with a key.
+        for id in [id, EventId(!id.0)] {
+            let found = match self.find_local(site, id).await {
+                Err(error) if error.allows_failover() => self.find_remote(site, id).await,
+                found => found,
+            }?;
+            if !found.is_empty() {
+                return Ok(found);
+            }
         }
+        self.not_accepted(site, id)
     }
 
     /// Looks up an event in the local replica and returns it as JSON. The result is empty if no such event was

@@ -22,7 +22,7 @@ use ringtail_membership::is_clock_settled;
 use ringtail_metadata::{Metadata, MetadataView, Site};
 use ringtail_partition::{Partitions, ViewAt};
 use ringtail_proto::{
-    Generation, SiteGeneration, SiteId, UnixMillis,
+    Feature, Generation, SiteGeneration, SiteId, UnixMillis,
     stored::{SiteCommand, site_command::Change},
 };
 use ringtail_router::Router;
@@ -244,9 +244,19 @@ impl RetentionJob {
             if previous.replace(bounds) == Some(bounds) {
                 return Ok(None);
             }
-            let next = spawn_background(move || view.next_expiry(before, &secret, &reader));
+            let keeps_sales = self.metadata.view().has_feature(Feature::ExpiredSales);
+            let next = spawn_background(move || {
+                let mut next = view
+                    .next_expiry(before, &secret, &reader)
+                    .map_err(ApiError::internal)?;
+                if let Some(expiry) = next.as_mut().filter(|_| keeps_sales) {
+                    view.add_sales_totals(expiry, &reader)
+                        .map_err(ApiError::internal)?;
+                }
+                Ok::<_, ApiError>(next)
+            });
             let next = next.await.map_err(ApiError::internal)?;
-            let Some(expiry) = next.map_err(ApiError::internal)? else {
+            let Some(expiry) = next? else {
                 return Ok(Some(bounds));
             };
             // The retention may have been extended at another node.

@@ -49,7 +49,11 @@ impl SetupCheckService {
                 DateRangeSpec::between(self.reports.last_days(&site, 2)?),
             )
             .await?;
-        Ok(SetupCheckDocument { counted, ignored })
+        Ok(SetupCheckDocument {
+            counted,
+            ignored,
+            shared_id: self.gateway.shared_id(site.id),
+        })
     }
 
     /// Returns the events of a site that all nodes have recently dropped, the latest reason first.

@@ -5,6 +5,7 @@
 
 mod active;
 mod batches;
+mod counted;
 mod cursor;
 mod event;
 mod export;
@@ -76,6 +77,8 @@ pub struct SubscriptionRequest {
     pub from: StartPosition,
     /// Whether events that were not counted are included.
     pub includes_uncounted: bool,
+    /// Whether each event also shows how reports count it. This requires a site.
+    pub shows_counting: bool,
 }
 
 /// The position at which a subscription starts.
@@ -128,6 +131,7 @@ impl SubscriptionService {
                     group: *group,
                     site,
                     includes_uncounted: request.includes_uncounted,
+                    shows_counting: request.shows_counting,
                 },
                 after,
                 last_progress: Instant::now(),

@@ -109,7 +109,8 @@ impl SiteMachineState for AggregatedSite {
         let state = self.0.state();
         DirtyState {
             dirty_since: state.dirty_since(),
-            pending_late: state.pending_late(),
+            // A change to a stored visit waits for a checkpoint as a late event does.
+            pending_late: state.pending_late().max(state.is_incomplete().into()),
             is_checkpoint_requested: state.needs_checkpoint(),
             has_unwritten_rows: self.0.has_unwritten_rows(),
         }

@@ -69,9 +69,13 @@ pub use cell::{
 pub use daily_totals::{DailyTotals, Tally, TotalsAccuracy, TotalsColumn, TotalsRow};
 pub use dimension::Dimension;
 pub use goal::{Goal, GoalRules, GoalTrigger};
-pub use ledger::{ReportingCurrency, Sale, SaleOrigin, TOTALS_ID_BITS, TotalsCatalog};
+pub use ledger::{
+    CopyStatus, OrderSender, ReportingCurrency, Sale, SaleOrigin, SalesKind, SalesTotal,
+    TOTALS_ID_BITS, TotalsCatalog,
+};
 pub use money::Money;
 pub use ringtail_proto::VisitTotals;
+pub use rows::event_amounts::{EventAmount, OrderAmounts};
 pub use rows::{
     FoundVisit, HourRows, HourVisits, Minute, RowError, VisitFinder, archived_visits,
     decode_minutes, fold_row, has_unlisted_events,

@@ -26,6 +26,8 @@ pub struct VisitHour<'a> {
     pub pageviews: u32,
     /// The totals of the whole visit. They are present only in the hour in which it starts, where the visit is counted.
     pub start: Option<VisitTotals>,
+    /// False if nobody is present at the events, which then count without a visit or a visitor.
+    pub is_visit: bool,
     /// The id of the visit's client.
     pub client: ValueId,
     /// The id of the visit's geographic location.

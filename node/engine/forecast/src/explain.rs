@@ -104,7 +104,8 @@ pub(crate) async fn has_no_visitors(
     Ok(report.results.iter().all(|row| row.count(0) == 0))
 }
 
-/// Returns the section of an email report that explains the change in visitors, and in revenue if there is any.
+/// Returns the section of an email report that explains the change in visitors, and in revenue if there is any. A change
+/// without a cause is left out.
 pub(crate) async fn change_blocks(
     source: &ReportSource,
     filters: &[StatsFilter],
@@ -132,7 +133,9 @@ pub(crate) async fn change_blocks(
                     .is_some_and(|before| before != 0.0)
             })
         {
-            blocks.push(EmailBlock::Text(one_line(&change.summary)));
+            if !change.causes.is_empty() {
+                blocks.push(EmailBlock::Text(one_line(&change.summary)));
+            }
             if change.currency.is_some() {
                 break;
             }

@@ -251,6 +251,7 @@ impl FittedQuery {
             metric: measure.metric.into(),
             interval: grid.0,
             currency: measure.currency.clone(),
+            other_currencies: self.series.other_currencies.clone(),
             level: model::LEVEL,
             is_fresh: self.series.is_fresh,
             unavailable: fit.err().map(|reason| Unavailable {

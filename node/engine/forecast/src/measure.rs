@@ -32,6 +32,8 @@ pub(crate) struct Series {
     gap: (usize, i64),
     pub(crate) observations: Vec<Observation>,
     pub(crate) is_fresh: bool,
+    /// The currencies whose amounts are left out, because they could not be converted.
+    pub(crate) other_currencies: Vec<String>,
 }
 
 impl Series {
@@ -165,8 +167,8 @@ impl Measure {
         }
     }
 
-    /// Loads the buckets from `first` up to `end`. If the measure has no currency, it is set to the one with the
-    /// largest total.
+    /// Loads the buckets from `first` up to `end`. If the measure has no currency, it is set to the site's
+    /// reporting currency, or else to the one with the largest total.
     pub(crate) async fn series(
         &mut self,
         source: &ReportSource,
@@ -177,9 +179,11 @@ impl Measure {
         let days = [first.date(), grid.shift(end, -1).date()];
         let query = |days| self.query(source, days, grid);
         let (report, first_day) = source.run_history_query(days, query).await?;
+        let mut totals = self.totals_by_currency(&report);
         if self.currency.is_none() {
-            self.currency = self.main_currency(&report);
+            self.currency = main_currency(&totals, &source.site.config.currency);
         }
+        totals.retain(|currency, _| Some(*currency) != self.currency.as_deref());
         let rows = report.results.iter().map(|row| (row.label(), row));
         let rows: BTreeMap<&str, &StatsRow> = rows.collect();
         let observe = |index| {
@@ -197,17 +201,35 @@ impl Measure {
             gap: (0, 0),
             observations: (0..grid.between(first, end)).map(observe).collect(),
             is_fresh: report.meta.is_fresh,
+            other_currencies: totals.into_keys().map(str::to_owned).collect(),
         })
     }
 
-    fn main_currency(&self, report: &StatsResponse) -> Option<String> {
+    fn totals_by_currency<'a>(&self, report: &'a StatsResponse) -> BTreeMap<&'a str, f64> {
         let mut sums: BTreeMap<&str, f64> = BTreeMap::new();
         for row in &report.results {
             for amount in row.amounts(self.column()) {
                 *sums.entry(&amount.currency).or_default() += amount.value;
             }
         }
-        let largest = sums.into_iter().max_by(|a, b| a.1.total_cmp(&b.1));
-        largest.map(|(currency, _)| currency.to_owned())
+        sums
+    }
+}
+
+fn main_currency(totals: &BTreeMap<&str, f64>, reporting: &str) -> Option<String> {
+    let largest = || totals.iter().max_by(|a, b| a.1.total_cmp(b.1));
+    let (currency, _) = totals.get_key_value(reporting).or_else(largest)?;
+    Some((*currency).to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_reporting_currency_outranks_a_larger_total() {
+        let totals = BTreeMap::from([("EUR", 900.0), ("JPY", 5_000.0)]);
+        let found = ["EUR", ""].map(|reporting| main_currency(&totals, reporting).unwrap());
+        assert_eq!(found, ["EUR", "JPY"]);
     }
 }

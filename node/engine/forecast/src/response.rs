@@ -13,6 +13,9 @@ pub struct Forecast {
     pub(crate) interval: Interval,
     /// The currency, for a revenue metric.
     pub(crate) currency: Option<String>,
+    /// The currencies whose amounts are left out.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) other_currencies: Vec<String>,
     /// The fraction of buckets that are expected to lie within their band.
     pub(crate) level: f64,
     /// False if the underlying report was stale.

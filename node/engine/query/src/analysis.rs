@@ -3,6 +3,7 @@
 
 mod attribution;
 mod cells;
+mod change_history;
 mod changes;
 mod context;
 mod experiment;
@@ -13,6 +14,7 @@ mod page_cause;
 mod request;
 mod retention;
 mod runner;
+mod sales_causes;
 mod segments;
 mod summary;
 mod visit_metric;

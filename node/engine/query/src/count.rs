@@ -78,6 +78,8 @@ pub(crate) struct SpanResult {
     pub(crate) has_expired_days: bool,
     /// True if the expired visits could have given other numbers than their totals.
     pub(crate) lacks_visits: bool,
+    /// True if sums have revenue outside the reporting currency. They lack the senders' own exchange rates.
+    pub(crate) has_other_currencies: bool,
     /// The numerators and denominators of the rows before sorting. Kept only if the site has imported totals.
     pub(crate) tallies: Vec<TotalsRow>,
     pub(crate) imports: ImportCoverage,
@@ -117,7 +119,7 @@ impl SpanResult {
         cells: &CellReader<'_>,
         visits: &VisitCounter<'_>,
     ) -> Result<Self, QueryError> {
-        if let Some(result) = Self::from_expired(plan, span, cells)? {
+        if let Some(result) = Self::from_expired(plan, span, cells, visits)? {
             return Ok(result);
         }
         if plan.metrics.iter().all(|metric| metric.is_sales_metric()) {
@@ -126,12 +128,14 @@ impl SpanResult {
             return Ok(result);
         }
 
+        let currency = visits.target_currency(plan);
+        let sum = |grain| Self::from_sums(plan, span, grain, cells, currency, None);
         let grain = match &span.grain {
             Ok(grain) if !plan.prefers_visits() && !plan.is_imprecise_in_sums() => *grain,
             grain => {
                 return match (visits.count(plan, span)?, grain) {
                     (ScanOutcome::Counted(result), _) => Ok(Arc::unwrap_or_clone(result)),
-                    (_, Ok(grain)) => Self::from_sums(plan, span, *grain, cells),
+                    (_, Ok(grain)) => sum(*grain),
                     (ScanOutcome::Unavailable(reason), Err(_)) => Err(reason),
                 };
             }
@@ -158,8 +162,10 @@ impl SpanResult {
             other => other,
         };
 
-        let from_sums = Self::from_sums(plan, span, grain, cells)?;
-        if from_sums.errors.iter().all(|error| *error == 0.0) || may_estimate(events()?) {
+        let from_sums = sum(grain)?;
+        if !from_sums.has_other_currencies
+            && (from_sums.errors.iter().all(|error| *error == 0.0) || may_estimate(events()?))
+        {
             return Ok(from_sums);
         }
         match from_visits.unwrap_or_else(|| visits.count(plan, span))? {
@@ -194,6 +200,7 @@ impl SpanResult {
             is_empty_total: false,
             has_expired_days: false,
             lacks_visits: false,
+            has_other_currencies: false,
             tallies: Vec::new(),
             imports: ImportCoverage::default(),
             denominators,

@@ -9,9 +9,10 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_analytics::{HOUR_MS, Sale};
-use ringtail_proto::{EventItem, UnixMillis};
-use ringtail_scan::{Field, Filter};
+use ringtail_analytics::{HOUR_MS, Sale, block::key_of};
+use ringtail_api_model::Metric;
+use ringtail_proto::{EventItem, UnixMillis, is_placeholder_id};
+use ringtail_scan::{Field, Filter, UserLinks};
 
 use crate::{
     count::{CountedRow, Labeler, RowValue, SpanResult},
@@ -149,6 +150,28 @@ impl SalesCounter<'_> {
             self.visits.lane.limits.rows_max,
         );
         let mut sums: HashMap<_, SalesSums> = HashMap::new();
+        if self.plan.has_expired_sales_totals() {
+            let range = self.span.range.start..self.span.range.end;
+            for total in self.visits.source.expired_sales(range, self.visits.rows)?.0 {
+                let bucket = self
+                    .span
+                    .buckets
+                    .partition_point(|bucket| bucket.end.0 <= total.hour.0);
+                sums.entry((bucket, Vec::new()))
+                    .or_default()
+                    .add_expired(&total, currency);
+            }
+        }
+        let links = self
+            .plan
+            .metrics
+            .contains(&Metric::Buyers)
+            .then(|| {
+                self.visits
+                    .load_user_links()?
+                    .ok_or(QueryError::TooManyEvents)
+            })
+            .transpose()?;
         self.for_each_sale(&mut |bucket, sale| {
             let groups = sale.origin.and_then(|origin| attribution.get(&origin.mark));
             for group in groups.unwrap_or(&unattributed) {
@@ -168,9 +191,10 @@ impl SalesCounter<'_> {
                     );
                 }
                 for (values, items) in rows {
-                    sums.entry((bucket, values))
-                        .or_default()
-                        .add(sale, &items, currency);
+                    let row = sums.entry((bucket, values)).or_default();
+                    row.add(sale, &items, currency);
+                    row.buyers
+                        .extend(links.as_ref().and_then(|links| buyer(sale, links)));
                 }
             }
             if sums.len() > rows_max {
@@ -311,4 +335,14 @@ impl SalesCounter<'_> {
         ranges.extend(needs_span.then_some(span));
         Ok(ranges)
     }
+}
+
+/// Returns the key of the person who placed an order.
+fn buyer(sale: &Sale, links: &UserLinks) -> Option<u64> {
+    let origin = sale.origin.filter(|_| !sale.is_refund)?;
+    let stated = Some(sale.user_id.as_bytes()).filter(|id| !is_placeholder_id(id));
+    let user = stated
+        .map(key_of)
+        .or_else(|| links.user_at(origin.visitor.0, (origin.time.0, origin.time.0)));
+    Some(user.unwrap_or(origin.visitor.0))
 }

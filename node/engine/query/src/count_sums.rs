@@ -1,15 +1,16 @@
 //! Computes result rows from stored sums: hour, day and month cells, per-minute totals, and recent per-value counts.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use ringtail_analytics::{
-    Cell, CellTable, Dimension, HOUR_MS, Minute, Precision, RecentCell, RecentTable,
+    Cell, CellTable, Dimension, GoalRules, GoalTrigger, HOUR_MS, Minute, Precision, RecentCell,
+    RecentTable, ReportingCurrency, RevenueSum, SalesTotal,
 };
 use ringtail_proto::{Text, UnixMillis};
+use ringtail_scan::ScanRow;
 
 use crate::{
-    buckets::Bucket,
-    cells::CellReader,
+    cells::{CellReader, day_end},
     count::{Labeler, RowValue, SpanResult},
     error::{QueryError, invalid},
     filter::SingleValueFilter,
@@ -22,14 +23,16 @@ use crate::{
 const SHORTEST_DAY_MS: i64 = 23 * HOUR_MS;
 
 impl SpanResult {
-    /// Counts a span from the sums of the given granularity.
+    /// Counts a span from the sums of the given granularity. With `retained`, the sums cover only the expired days, and
+    /// those rows of a scan cover the rest.
     pub(crate) fn from_sums(
         plan: &QueryPlan,
         span: &Span,
         grain: Grain,
         cells: &CellReader<'_>,
+        currency: Option<&ReportingCurrency>,
+        retained: Option<Vec<ScanRow>>,
     ) -> Result<Self, QueryError> {
-        let dimension = plan.cell_dimension().and_then(|value| value.dimension);
         let minutes = match grain {
             Grain::Hours => Vec::new(),
             Grain::Minutes | Grain::Recent(_) => {
@@ -62,61 +65,66 @@ impl SpanResult {
         };
         let labeler = Labeler::new(plan, cells.source);
         let mut result = Self::empty(plan, denominators, GroupVisitors::default());
+        let expired_before = UnixMillis(cells.source.expired_before().0);
+        let sums_end = if retained.is_some() {
+            expired_before
+        } else {
+            UnixMillis(i64::MAX)
+        };
+        let mut scanned: BTreeMap<usize, BTreeMap<Vec<RowValue>, ScanRow>> = BTreeMap::new();
+        for row in retained.into_iter().flatten() {
+            let values = row.values.iter().cloned().map(RowValue::from).collect();
+            scanned.entry(row.bucket).or_default().insert(values, row);
+        }
         for (position, bucket) in span.buckets.iter().enumerate() {
-            let spans_day = spans_a_day(bucket.start, bucket.end);
-            let table = match dimension {
-                Some(dimension) => Some(counter.table(bucket, dimension)?),
-                None => None,
-            };
+            let (summed, spans_day) = (
+                (bucket.start, bucket.end.min(sums_end)),
+                spans_a_day(bucket.start, bucket.end),
+            );
+            let (mut rows, remainder_values) = counter.rows(summed)?;
+            result.remainder_values += remainder_values;
+            if let Some(target) = currency
+                && rows
+                    .values()
+                    .flat_map(|cell| &cell.revenue)
+                    .any(|sum| sum.currency != target.code)
+            {
+                result.has_other_currencies = true;
+                counter.convert_revenue(&mut rows, summed, target)?;
+            }
             // A value's visitors can count once for each expired day, but the total is still distinct.
-            let is_expired = bucket.start.0 < cells.source.expired_before().0;
-            let is_estimated = (is_expired
-                || table.as_ref().is_some_and(BucketValues::has_estimates))
+            let is_expired = bucket.start < expired_before;
+            let is_estimated = (is_expired || rows.values().any(|cell| !cell.visitors.is_exact()))
                 && plan.metrics.iter().any(|metric| metric.is_visitor_metric());
-            let total = match table.is_none() || is_estimated {
-                true if range_total.is_some() && (bucket.start, bucket.end) == bounds => {
-                    range_total.clone()
+            let total = is_estimated
+                .then(|| counter.total(bucket.start, bucket.end))
+                .transpose()?;
+            let visitors_max =
+                total.map(|total| VisitorCount::from_cell(&total, None, spans_day).count);
+            let scanned = scanned.remove(&position).unwrap_or_default();
+            for values in scanned.keys() {
+                rows.entry(values.clone())
+                    .or_insert(Cell::new(Precision::Value));
+            }
+            for (values, mut cell) in rows {
+                let mut visitors = VisitorCount::from_cell(&cell, visitors_max, spans_day);
+                let (mut entry_visits, mut visits_with_engagement) =
+                    (cell.entrances, cell.scroll_count);
+                if let Some(row) = scanned.get(&values) {
+                    cell.merge(&row.cell);
+                    visitors.count += row.visitors;
+                    entry_visits += row.bounce_base_visits;
+                    visits_with_engagement += row.engaged_time_visits;
                 }
-                true => Some(counter.total(bucket.start, bucket.end)?),
-                false => None,
-            };
-            let total_visitors = total
-                .as_ref()
-                .map(|total| VisitorCount::from_cell(total, None, spans_day));
-            let visitors = |cell: &Cell| {
-                let visitors_max = total_visitors.map(|total| total.count);
-                let mut visitors = VisitorCount::from_cell(cell, visitors_max, spans_day);
                 if is_expired {
                     visitors.count = visitors.count.min(visitors_max.unwrap_or(u64::MAX));
                 }
-                visitors
-            };
-            let mut add = |values: Vec<RowValue>, cell: &Cell| {
-                let inputs = MetricInputs::new(cell, visitors(cell));
-                result.add(&labeler, position, values, inputs)
-            };
-            match (table, total) {
-                (Some(table), _) => match &plan.filters.single {
-                    Some(filter) => {
-                        let cell = table.matching_cell(filter)?;
-                        if !is_empty(&cell) {
-                            add(Vec::new(), &cell)?;
-                        }
-                    }
-                    None => {
-                        for (value, cell) in table.cells() {
-                            if !is_empty(cell) {
-                                add(vec![RowValue::Text(value.clone())], cell)?;
-                            }
-                        }
-                        if let Some((values, cell)) = table.remainder() {
-                            add(vec![RowValue::Remainder], cell)?;
-                            result.remainder_values += values;
-                        }
-                    }
-                },
-                (None, Some(total)) if !is_empty(&total) => add(Vec::new(), &total)?,
-                _ => {}
+                let inputs = MetricInputs {
+                    entry_visits,
+                    visits_with_engagement,
+                    ..MetricInputs::new(&cell, visitors)
+                };
+                result.add(&labeler, position, values, inputs)?;
             }
         }
         result.add_missing_total(plan);
@@ -128,18 +136,23 @@ const fn spans_a_day(start: UnixMillis, end: UnixMillis) -> bool {
     end.0 - start.0 >= SHORTEST_DAY_MS
 }
 
+/// A start and an exclusive end.
+type Times = (UnixMillis, UnixMillis);
+/// The non-empty cells of a period, by the values of their rows.
+type RowCells = BTreeMap<Vec<RowValue>, Cell>;
+
 /// The per-value cells of one bucket.
 enum BucketValues {
     Cells(Arc<CellTable>),
-    /// The cells of the recent minutes, and their remainder.
-    Recent(Vec<(Text, Cell)>, Cell),
+    /// Cells that are not stored as a table, and their remainder.
+    Listed(Vec<(Text, Cell)>, Cell),
 }
 
 impl BucketValues {
     fn cells(&self) -> &[(Text, Cell)] {
         match self {
             Self::Cells(table) => table.cells(),
-            Self::Recent(cells, _) => cells,
+            Self::Listed(cells, _) => cells,
         }
     }
 
@@ -147,13 +160,8 @@ impl BucketValues {
     fn remainder(&self) -> Option<(u64, &Cell)> {
         match self {
             Self::Cells(table) => table.remainder().map(|rest| (rest.values, &rest.cell)),
-            Self::Recent(_, rest) => (!is_empty(rest)).then_some((1, rest)),
+            Self::Listed(_, rest) => (!is_empty(rest)).then_some((1, rest)),
         }
-    }
-
-    fn has_estimates(&self) -> bool {
-        let mut cells = self.cells().iter();
-        cells.any(|(_, cell)| !cell.visitors.is_exact())
     }
 
     /// Returns the cell of the requested value, merging the cells of different spellings of a page.
@@ -193,13 +201,141 @@ struct SumCounter<'a> {
 }
 
 impl SumCounter<'_> {
-    /// Returns the per-value cells of a bucket.
-    fn table(&self, bucket: &Bucket, dimension: Dimension) -> Result<BucketValues, QueryError> {
-        match self.grain {
-            Grain::Hours => {
-                let table = self.cells.table(bucket.start, bucket.end, dimension)?;
-                Ok(BucketValues::Cells(table))
+    /// Returns the rows of a period, and an upper bound on the number of values in their remainder.
+    fn rows(&self, (start, end): Times) -> Result<(RowCells, u64), QueryError> {
+        let (mut rows, mut remainder_values) = (RowCells::new(), 0);
+        match (
+            self.plan.cell_dimension().and_then(|value| value.dimension),
+            &self.plan.filters.single,
+        ) {
+            _ if start >= end => {}
+            (None, _) => _ = rows.insert(Vec::new(), self.total(start, end)?),
+            (Some(dimension), Some(filter)) => {
+                _ = rows.insert(
+                    Vec::new(),
+                    self.table((start, end), dimension)?.matching_cell(filter)?,
+                )
             }
+            (Some(dimension), None) => {
+                let table = self.table((start, end), dimension)?;
+                rows.extend(
+                    table
+                        .cells()
+                        .iter()
+                        .map(|(value, cell)| (vec![RowValue::Text(value.clone())], cell.clone())),
+                );
+                if let Some((values, cell)) = table.remainder() {
+                    rows.insert(vec![RowValue::Remainder], cell.clone());
+                    remainder_values = values;
+                }
+            }
+        }
+        rows.retain(|_, cell| !is_empty(cell));
+        Ok((rows, remainder_values))
+    }
+
+    /// Replaces each day's revenue in other currencies with its value at the mean rate of that day's orders, or else at the table's.
+    fn convert_revenue(
+        &self,
+        rows: &mut RowCells,
+        (start, end): Times,
+        target: &ReportingCurrency,
+    ) -> Result<(), QueryError> {
+        let source = self.cells.source;
+        let mut start = start.max(UnixMillis(source.first_hour().unwrap_or_default().0));
+        let (mut totals, _) = source.expired_sales(start..end, self.cells.rows)?;
+        totals.sort_unstable();
+        while start < end && start <= source.leader_time() {
+            let next = UnixMillis(day_end(source.zone(), source.zone().hour_of(start)).0).min(end);
+            let of_day = totals.partition_point(|it| it.hour.0 < start.0)
+                ..totals.partition_point(|it| it.hour.0 < next.0);
+            let of_day = totals.get(of_day).unwrap_or_default();
+            for (values, day) in self.rows((start, next))?.0 {
+                let Some(cell) = rows.get_mut(&values) else {
+                    continue;
+                };
+                for sum in day.revenue {
+                    let amount = (sum.currency, sum.amount_micros);
+                    let (currency, amount_micros) =
+                        SalesTotal::convert_like(of_day, amount, target).unwrap_or_else(|| {
+                            target.convert(amount, None, UnixMillis(start.0.midpoint(next.0)))
+                        });
+                    cell.exchange(
+                        sum,
+                        RevenueSum {
+                            currency,
+                            amount_micros,
+                            ..sum
+                        },
+                    );
+                }
+            }
+            start = next;
+        }
+        Ok(())
+    }
+
+    /// Returns the cells of the goals. A goal has no sums from before its creation, so those of its event or its pages stand
+    /// in.
+    fn goals(&self, (start, end): Times) -> Result<BucketValues, QueryError> {
+        let mut cells = BTreeMap::from_iter(
+            self.cells
+                .table(start, end, Dimension::Goal)?
+                .cells()
+                .iter()
+                .cloned(),
+        );
+        for goal in self
+            .cells
+            .source
+            .settings()
+            .goals
+            .iter()
+            .filter(|goal| goal.since > start)
+        {
+            let is_page_goal = matches!(goal.condition(), GoalTrigger::PagePattern(_));
+            let table = self.cells.table(
+                start,
+                end,
+                if is_page_goal {
+                    Dimension::Page
+                } else {
+                    Dimension::EventName
+                },
+            )?;
+            let mut sum = Cell::new(Precision::Value);
+            for (value, cell) in table.cells() {
+                if goal.matches_name(value, GoalRules::Lenient)
+                    || goal.matches_page(value, GoalRules::Lenient)
+                {
+                    sum.merge(cell);
+                }
+            }
+            if is_page_goal {
+                sum.events = sum.pageviews;
+                sum.revenue.clear();
+            }
+            let own = cells
+                .entry(Text::from(goal.id.to_string()))
+                .or_insert(Cell::new(Precision::Value));
+            if sum.events > own.events {
+                *own = sum;
+            }
+        }
+        Ok(BucketValues::Listed(
+            cells.into_iter().collect(),
+            Cell::new(Precision::Value),
+        ))
+    }
+
+    /// Returns the per-value cells of a period.
+    fn table(&self, (start, end): Times, dimension: Dimension) -> Result<BucketValues, QueryError> {
+        let is_expired = start.0 < self.cells.source.expired_before().0;
+        match self.grain {
+            Grain::Hours if dimension == Dimension::Goal && is_expired => self.goals((start, end)),
+            Grain::Hours => Ok(BucketValues::Cells(
+                self.cells.table(start, end, dimension)?,
+            )),
             Grain::Recent(table) => Ok(self.recent(table)),
             Grain::Minutes => invalid("per-minute data is only stored for the site as a whole"),
         }
@@ -212,7 +348,7 @@ impl SumCounter<'_> {
         let cells = cells
             .into_iter()
             .map(|(value, cell)| (value, recent_to_cell(&cell)));
-        BucketValues::Recent(cells.collect(), recent_to_cell(&remainder))
+        BucketValues::Listed(cells.collect(), recent_to_cell(&remainder))
     }
 
     /// Returns the site total over `start..end`.

@@ -3,13 +3,13 @@
 
 use std::{collections::HashMap, ops::Range, sync::Arc};
 
-use ringtail_analytics::{DAY_MS, Precision, SEGMENT_HITS_MAX, SiteView};
+use ringtail_analytics::{DAY_MS, Precision, ReportingCurrency, SEGMENT_HITS_MAX, SiteView};
 use ringtail_api_model::Metric;
 use ringtail_proto::{RowReader, UnixMillis};
 use ringtail_runtime::pause_for_urgent;
 use ringtail_scan::{
-    Field, Filter, Matcher, Measure, People, PeopleSource, Scan, ScanError, ScanLimits, ScanQuery,
-    ScanResult, SiteVisits, UserLinks,
+    Field, Filter, Matcher, Measure, People, PeopleSource, RevenueConverter, Scan, ScanError,
+    ScanLimits, ScanQuery, ScanResult, ScanRow, SiteVisits, UserLinks,
 };
 
 use crate::{
@@ -62,7 +62,11 @@ impl VisitCounter<'_> {
 
     /// Returns a key that identifies the query and the version of the data that a scan of the span reads.
     pub(crate) fn cache_key(&self, plan: &QueryPlan, span: &Span) -> String {
-        let ledger = plan.needs_people().then(|| self.source.ledger_version());
+        let currency = self
+            .target_currency(plan)
+            .map(|it| (it.code, it.rates.revision()));
+        let ledger = (plan.needs_people() || currency.is_some())
+            .then(|| (self.source.ledger_version(), currency));
         let start = if plan.needs_history() {
             UnixMillis(i64::MIN)
         } else {
@@ -86,15 +90,8 @@ impl VisitCounter<'_> {
     fn count_uncached(&self, plan: &QueryPlan, span: &Span) -> Result<ScanOutcome, QueryError> {
         let _permit = self.lane.acquire(self.site.id, self.is_cancelled)?;
         let range = span.range.start..span.range.end;
-        let Some(visits) = self
-            .load(plan, &[range])?
-            .and_then(|mut loaded| loaded.pop())
-        else {
-            return if self.is_last_lane {
-                Ok(ScanOutcome::Unavailable(QueryError::TooManyEvents))
-            } else {
-                Err(QueryError::TooManyEvents)
-            };
+        let Some(visits) = self.load_range(plan, range)? else {
+            return Ok(ScanOutcome::Unavailable(QueryError::TooManyEvents));
         };
         let scan = SpanScan {
             counter: self,
@@ -103,6 +100,83 @@ impl VisitCounter<'_> {
             visits,
         };
         scan.run()
+    }
+
+    /// Returns the currency to which a plan converts the revenue of events.
+    pub(crate) fn target_currency(&self, plan: &QueryPlan) -> Option<&ReportingCurrency> {
+        self.site
+            .currency
+            .as_ref()
+            .filter(|_| plan.has_event_revenue())
+    }
+
+    pub(crate) fn converter(
+        &self,
+        plan: &QueryPlan,
+        range: &Range<i64>,
+    ) -> Result<Option<Arc<RevenueConverter>>, QueryError> {
+        let load =
+            |target| RevenueConverter::load(self.source, range, self.rows, target).map(Arc::new);
+        Ok(self.target_currency(plan).map(load).transpose()?)
+    }
+
+    /// Returns the rows of the part of a span from a time on, or `None` if its visits cannot answer the query.
+    pub(crate) fn rows_since(
+        &self,
+        plan: &QueryPlan,
+        span: &Span,
+        start: UnixMillis,
+    ) -> Result<Option<Vec<ScanRow>>, QueryError> {
+        let skipped = span.buckets.partition_point(|bucket| bucket.end <= start);
+        let buckets = Vec::from_iter(
+            span.buckets
+                .iter()
+                .skip(skipped)
+                .map(|it| it.start.max(start)..it.end),
+        );
+        if buckets.is_empty() {
+            return Ok(None);
+        }
+        let _permit = self.lane.acquire(self.site.id, self.is_cancelled)?;
+        let Some(visits) = self.load_range(plan, start..span.range.end)? else {
+            return Ok(None);
+        };
+        let fields = Vec::from_iter(plan.values.iter().map(|value| value.field.clone()));
+        let measures = plan
+            .metrics
+            .iter()
+            .flat_map(|metric| measures(*metric))
+            .copied()
+            .collect();
+        let mut result = self.scan(
+            &visits,
+            plan.filters.to_filter(),
+            &fields,
+            buckets,
+            measures,
+        )?;
+        result.rows.iter_mut().for_each(|row| row.bucket += skipped);
+        Ok(result.last_unlisted_hour.is_none().then_some(result.rows))
+    }
+
+    /// Loads the visits of one range. Returns `None` if no lane can hold them.
+    fn load_range(
+        &self,
+        plan: &QueryPlan,
+        range: Range<UnixMillis>,
+    ) -> Result<Option<SiteVisits>, QueryError> {
+        let millis = range.start.0..range.end.0;
+        match self
+            .load(plan, &[range])?
+            .and_then(|mut loaded| loaded.pop())
+        {
+            Some(mut visits) => {
+                visits.converter = self.converter(plan, &millis)?;
+                Ok(Some(visits))
+            }
+            None if self.is_last_lane => Ok(None),
+            None => Err(QueryError::TooManyEvents),
+        }
     }
 
     /// Returns true if the query is cancelled. A large scan first pauses while small queries run.

@@ -227,6 +227,10 @@ impl ValueDimension {
                 country_name(value),
                 (value == "US").then_some("United States of America"),
             ),
+            // A place whose name is not unique is stored with its region or country.
+            Field::Dimension(Dimension::City | Dimension::Region) => {
+                (None, value.rsplit_once(", ").map(|(name, _)| name))
+            }
             Field::Dimension(Dimension::Os) => match value {
                 "Linux" => (None, Some("GNU/Linux")),
                 "macOS" => (None, Some("Mac")),

@@ -7,13 +7,14 @@ use ringtail_proto::{HourStart, RowReader, SiteRow, UnixMillis};
 use crate::{
     cells::{CellReader, day_end},
     count::SpanResult,
+    count_visits::VisitCounter,
     error::{QueryError, invalid},
     period::TimeRange,
     plan::{Grain, QueryPlan, Span},
 };
 
 /// Added when a result includes expired days.
-pub(crate) const EXPIRED_NOTE: &str = "only totals remain of the days before expired_before: goals count from their creation, and the visitors of a dimension's value may be summed over those days";
+pub(crate) const EXPIRED_NOTE: &str = "only totals remain of the days before expired_before: the visitors of a dimension's value may be summed over those days";
 
 /// Returns the start of the first day that has not expired, or `None` if no day has.
 pub(crate) fn expired_before(source: &SiteView) -> Option<UnixMillis> {
@@ -56,22 +57,40 @@ pub(crate) fn has_expired_data(
             .is_some())
 }
 
+/// Returns false if the span has days that expired before the ring kept the totals of their sales.
+fn has_sales_totals(span: &Span, cells: &CellReader<'_>) -> Result<bool, QueryError> {
+    let (_, complete_from) = cells
+        .source
+        .expired_sales(span.range.start..span.range.start, cells.rows)?;
+    let without_totals = TimeRange {
+        end: span.range.end.min(complete_from),
+        ..span.range
+    };
+    Ok(!has_expired_data(
+        &without_totals,
+        cells.source,
+        cells.rows,
+    )?)
+}
+
 impl SpanResult {
-    /// Counts a span from totals if it includes expired hours with data, and returns `None` otherwise. Fails if the
+    /// Counts a span from totals and retained visits if it includes expired hours with data, and returns `None` otherwise. Fails if the
     /// totals cannot answer the query.
     pub(crate) fn from_expired(
         plan: &QueryPlan,
         span: &Span,
         cells: &CellReader<'_>,
+        visits: &VisitCounter<'_>,
     ) -> Result<Option<Self>, QueryError> {
         let (zone, expired_before) = (cells.source.zone(), cells.source.expired_before());
         if !has_expired_data(&span.range, cells.source, cells.rows)? {
             return Ok(None);
         }
-        if plan.has_sales() {
+        if plan.has_sales() && !(plan.has_expired_sales_totals() && has_sales_totals(span, cells)?)
+        {
             let date = plan.calendar.date(UnixMillis(expired_before.0));
             return invalid(format!(
-                "the orders before {date} were deleted under the site's retention; query from that date on, or use total_revenue"
+                "the orders before {date} were deleted under the site's retention; query from that date on, or ask for totals without filters"
             ));
         }
         let has_dimension = plan.cell_dimension().is_some();
@@ -92,7 +111,23 @@ impl SpanResult {
                  single dimensions by day remain; query from that date on, or use fewer filters and dimensions"
             ));
         }
-        let mut result = Self::from_sums(plan, span, Grain::Hours, cells)?;
+        let sum = |retained| {
+            Self::from_sums(
+                plan,
+                span,
+                Grain::Hours,
+                cells,
+                visits.target_currency(plan),
+                retained,
+            )
+        };
+        let mut result = sum(None)?;
+        // The retained days must count as they would without the expired ones.
+        if (plan.prefers_visits() || plan.is_imprecise_in_sums() || result.has_other_currencies)
+            && let Some(rows) = visits.rows_since(plan, span, UnixMillis(expired_before.0))?
+        {
+            result = sum(Some(rows))?;
+        }
         let sums_visitors = has_dimension
             && plan.metrics.iter().any(|metric| metric.is_visitor_metric())
             && span.buckets.iter().any(|bucket| {

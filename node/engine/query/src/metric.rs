@@ -139,7 +139,8 @@ const fn requirements(metric: Metric) -> (StoredSums, &'static [Measure]) {
         Metric::Users => (StoredSums::None, &[Measure::Users]),
         Metric::Lcp | Metric::Inp | Metric::Cls => (StoredSums::None, &[Measure::WebVitals]),
         // Sales come from the ledger, so they do not keep the other metrics of a query from using sums.
-        Metric::Orders
+        Metric::Buyers
+        | Metric::Orders
         | Metric::AverageOrderValue
         | Metric::GrossRevenue
         | Metric::Refunds
@@ -205,7 +206,8 @@ pub(crate) fn compute(
             MetricValue::Float(ratio(shift.into(), 1000))
         }),
         // Rows that have sales are filled in afterwards.
-        Metric::Orders
+        Metric::Buyers
+        | Metric::Orders
         | Metric::AverageOrderValue
         | Metric::GrossRevenue
         | Metric::Refunds

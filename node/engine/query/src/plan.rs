@@ -128,6 +128,18 @@ impl QueryPlan {
         self.metrics.iter().any(|metric| metric.is_sales_metric())
     }
 
+    /// Returns true if the totals that remain of expired orders can answer the query.
+    pub(crate) fn has_expired_sales_totals(&self) -> bool {
+        self.values.is_empty() && self.filters.is_empty() && !self.metrics.contains(&Metric::Buyers)
+    }
+
+    /// Returns true if a metric sums the revenue of events.
+    pub(crate) fn has_event_revenue(&self) -> bool {
+        self.metrics
+            .iter()
+            .any(|metric| metric.is_money() && !metric.is_sales_metric())
+    }
+
     /// Returns true if a dimension or a filter depends on earlier visits.
     pub(crate) fn needs_history(&self) -> bool {
         self.values

@@ -40,13 +40,15 @@ const STALE_NOTE: &str = "no node with the site's latest events could be reached
 /// Added when a visit, usually a bot, had more events in an hour than are stored individually.
 const OVERFLOW_NOTE: &str = "for visits with more than 1,000 events in an hour, filters and combined dimensions only see the first 1,000";
 /// Added when a result has money in several currencies.
-const CURRENCIES_NOTE: &str = "revenue in several currencies is a list with one amount per currency; amounts are never converted or summed";
-/// Added when a sales metric has an amount outside the reporting currency.
+const CURRENCIES_NOTE: &str = "revenue in several currencies is a list with one amount per currency; set a reporting currency to convert them";
+/// Added when a result has an amount outside the reporting currency.
 const UNCONVERTED_NOTE: &str =
     "amounts without an exchange rate are listed separately in their own currency";
 /// Added when a sales metric has several currencies and the site has no reporting currency.
 const NO_CURRENCY_NOTE: &str =
     "sales are listed by currency, because the site has no reporting currency";
+/// Added when a query depends on earlier visits, some of which have expired.
+const EXPIRED_HISTORY_NOTE: &str = "the visits before expired_before were deleted, so people who came back since then can count as new";
 /// Added when a query counts users or depends on earlier visits.
 const PEOPLE_NOTE: &str = "visitors without a visitor id or user id count as one user per day; their visitor type, visit number and first source are unknown";
 
@@ -312,11 +314,17 @@ impl ResponseBuilder<'_> {
             buckets.map(|bucket| bucket.label.clone()).collect()
         };
         let results = || std::iter::once(result).chain(compared);
-        let lacks_visits = results().any(|result| result.lacks_visits);
+        let lacks_history = plan.needs_history()
+            && source
+                .first_hour()
+                .is_some_and(|hour| hour < source.expired_before());
+        let lacks_visits = lacks_history
+            || results().any(|result| result.lacks_visits || result.has_other_currencies);
         let mut notes = self.notes(result, overflow_events.is_some());
         if results().any(|result| result.has_expired_days) {
             notes.push(EXPIRED_NOTE);
         }
+        notes.extend(lacks_history.then_some(EXPIRED_HISTORY_NOTE));
         let has_time_labels = plan.include.time_labels && plan.interval.is_some();
         let mut meta = StatsMetadata {
             index: self.position.index.0,
@@ -404,14 +412,14 @@ impl ResponseBuilder<'_> {
     fn currency_note(&self, metric: Metric, value: &MetricValue) -> Option<&'static str> {
         let amounts = value.money();
         match (metric.is_sales_metric(), &self.site.currency) {
-            (true, Some(reporting)) => {
+            (_, Some(reporting)) => {
                 let is_converted = amounts
                     .iter()
                     .all(|money| money.amount.currency == reporting.code.as_str());
                 (!is_converted).then_some(UNCONVERTED_NOTE)
             }
             (true, None) => (amounts.len() > 1).then_some(NO_CURRENCY_NOTE),
-            (false, _) => (amounts.len() > 1).then_some(CURRENCIES_NOTE),
+            (false, None) => (amounts.len() > 1).then_some(CURRENCIES_NOTE),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ringtail_analytics::{ReportingCurrency, Sale};
+use ringtail_analytics::{ReportingCurrency, Sale, SalesKind, SalesTotal, block::IdSet};
 use ringtail_api_model::{Aggregation, Metric, MoneyCell};
 use ringtail_proto::{CurrencyCode, EventItem};
 
@@ -12,6 +12,8 @@ use crate::metric_value::{MetricValue, MoneyValue};
 #[derive(Default)]
 pub(crate) struct SalesSums {
     orders: u64,
+    /// The keys of the people with an order, if the query counts them.
+    pub(crate) buyers: IdSet<u64>,
     gross: Amounts,
     refunds: Amounts,
     net: Amounts,
@@ -24,12 +26,12 @@ pub(crate) struct SalesSums {
 struct Amounts(BTreeMap<CurrencyCode, (i128, u64)>);
 
 impl Amounts {
-    fn add(&mut self, amount: Option<(CurrencyCode, i128)>) {
+    fn add(&mut self, amount: Option<(CurrencyCode, i128)>, terms: u64) {
         if let Some((currency, micros)) = amount {
             let (sum, count) = self.0.entry(currency).or_default();
             // The limit is far above any real amount, and keeps the sum and its formatting from overflowing.
             *sum += micros.clamp(-1 << 80, 1 << 80);
-            *count += 1;
+            *count += terms;
         }
     }
 }
@@ -42,20 +44,36 @@ impl SalesSums {
         items: &[&EventItem],
         currency: Option<&ReportingCurrency>,
     ) {
-        let amount = sale.reported_amount(currency);
-        if sale.is_refund {
-            self.refunds.add(amount);
-            self.net
-                .add(amount.map(|(currency, micros)| (currency, -micros)));
-            return;
+        self.add_sum(SalesKind::of(sale), 1, sale.reported_amount(currency));
+        for item in items.iter().filter(|_| !sale.is_refund) {
+            self.add_sum(
+                SalesKind::Items,
+                item.quantity.into(),
+                sale.reported_item_amount(item, currency),
+            );
         }
-        self.orders += 1;
-        self.gross.add(amount);
-        self.net.add(amount);
-        for item in items {
-            self.item_quantity += u64::from(item.quantity);
-            self.item_revenue
-                .add(sale.reported_item_amount(item, currency));
+    }
+
+    pub(crate) fn add_expired(&mut self, total: &SalesTotal, currency: Option<&ReportingCurrency>) {
+        self.add_sum(total.kind, total.count, total.reported_amount(currency));
+    }
+
+    fn add_sum(&mut self, kind: SalesKind, count: u64, amount: Option<(CurrencyCode, i128)>) {
+        match kind {
+            SalesKind::Orders => {
+                self.orders += count;
+                self.gross.add(amount, count);
+                self.net.add(amount, count);
+            }
+            SalesKind::Refunds => {
+                self.refunds.add(amount, count);
+                self.net
+                    .add(amount.map(|(currency, micros)| (currency, -micros)), count);
+            }
+            SalesKind::Items => {
+                self.item_quantity += count;
+                self.item_revenue.add(amount, 1);
+            }
         }
     }
 
@@ -63,6 +81,7 @@ impl SalesSums {
     pub(crate) fn value(&self, metric: Metric, reporting: Option<CurrencyCode>) -> MetricValue {
         let amounts = match metric {
             Metric::Orders => return MetricValue::Integer(self.orders),
+            Metric::Buyers => return MetricValue::Integer(self.buyers.len() as u64),
             Metric::ItemQuantity => return MetricValue::Integer(self.item_quantity),
             Metric::AverageOrderValue | Metric::GrossRevenue => &self.gross,
             Metric::Refunds => &self.refunds,

@@ -24,7 +24,7 @@ mod window;
 
 pub use analyzer::{AnalysisSource, Analyzer};
 pub use attribution::{AttributionCounts, AttributionQuery, CONVERSION_PARTS, Credit, TouchModel};
-pub use changes::{Cause, ChangeExplanation, ChangeQuery, PeriodFigures};
+pub use changes::{Cause, ChangeExplanation, ChangeHistory, ChangeQuery, PeriodFigures};
 pub use conversions::RevenueTotals;
 pub use experiment::{ExperimentCounts, ExperimentQuery, VariantCounts};
 pub use funnel::{FUNNEL_STEPS_MAX, FunnelCell, FunnelCounts, FunnelQuery, StepCounts};

@@ -50,7 +50,7 @@ pub enum HistoryField {
     FirstSource,
 }
 
-/// An attribute group that a visit takes from its first event. Each is one dictionary entry with several fields.
+/// An attribute group that a visit takes from the first event that knows it. Each is one dictionary entry with several fields.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Attribute {
     Client,

@@ -14,6 +14,7 @@ use ringtail_analytics::{
 use ringtail_proto::HourStart;
 
 use crate::{
+    RevenueConverter,
     evaluator::{FilterContext, FilterEvaluator, PrefilterResult, SegmentMatch},
     event_set::EventSet,
     field::Field,
@@ -54,6 +55,7 @@ pub(crate) struct ScanFold<'a> {
     with_vitals: bool,
     /// The users and visit histories. The last block is their dictionary.
     people: Option<&'a People>,
+    converter: Option<&'a RevenueConverter>,
     visit_metrics: Option<VisitMetricOptions>,
     engagement: Option<EngagementScratch>,
     /// Whether there is no filter.
@@ -101,6 +103,7 @@ impl<'a> ScanFold<'a> {
             with_users: query.has_measure(Measure::Users),
             with_vitals: query.has_measure(Measure::WebVitals),
             people: visits.people.as_deref(),
+            converter: visits.converter.as_deref(),
             visit_metrics: VisitMetricOptions::for_query(query),
             engagement: query
                 .has_measure(Measure::Engagement)
@@ -220,15 +223,26 @@ impl<'a> ScanFold<'a> {
         segments.iter().for_each(|segment| self.open(segment));
         let (Some(mut visit), Some(first)) = (VisitRef::from_segments(segments), segments.first())
         else {
+            if self.with_vitals {
+                self.collect_late_vitals(segments);
+            }
             return;
         };
-        let mut person = None;
         if let Some(people) = self.people {
             visit.history = ValueRef {
                 block: self.blocks.len() as u32 - 1,
                 id: people.history(first.segment),
             };
-            person = people.links.user(first.segment).filter(|_| self.with_users);
+            if self.with_users {
+                self.rows.users.clear();
+                self.rows.users.extend(people.links.user(first.segment));
+                // The users of single events are unknown, so a filter on events sees only the visit's user.
+                if !self.needs_events {
+                    self.rows
+                        .users
+                        .extend(people.links.users_during(first.segment));
+                }
+            }
         }
         if self.tests_entries {
             visit.find_pages(segments, self.with_exits);
@@ -263,7 +277,8 @@ impl<'a> ScanFold<'a> {
         if self.with_pages && !self.tests_entries {
             visit.find_pages(segments, self.with_exits);
         }
-        self.rows.begin_visit(first.segment.visitor, person);
+        self.rows
+            .begin_visit(first.segment.visitor, visit.is_attended);
         let shared = self.shares_groups;
         let shared = shared.then(|| self.groups(&visit, &EventRef::placeholder(None)));
         let mut is_counted = if counts_segments {
@@ -277,7 +292,7 @@ impl<'a> ScanFold<'a> {
         {
             is_counted |= self.count_unlisted(&visit, segments, groups);
         }
-        if is_counted {
+        if is_counted && visit.is_attended {
             self.count_visit_metrics(&visit, segments, all_match);
         }
         if self.with_vitals {
@@ -348,7 +363,10 @@ impl<'a> ScanFold<'a> {
                 }
                 let event = EventRef::at(events.block, position);
                 let details = self.with_revenue.then(|| event.details(self.blocks));
-                let revenue = details.flatten().and_then(|details| details.revenue);
+                let revenue = details.flatten().and_then(|details| match self.converter {
+                    Some(converter) => converter.event_revenue(details, segment),
+                    None => details.revenue,
+                });
                 let own = match shared {
                     Some(_) => GroupList::new(),
                     None => self
@@ -415,7 +433,11 @@ impl<'a> ScanFold<'a> {
                 let bucket = self.rows.bucket(time_ms);
                 for group in groups {
                     if let Some(extra) = self.rows.extra(bucket, *group) {
-                        extra.cell.add_money(&unlisted.revenue);
+                        for money in &unlisted.revenue {
+                            extra.cell.add_money(&[self
+                                .converter
+                                .map_or(*money, |it| it.convert(*money, time_ms))]);
+                        }
                     }
                 }
             }

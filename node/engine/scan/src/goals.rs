@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ringtail_analytics::{
     Goal, GoalRules, GoalTrigger,
-    block::{EventColumn, EventKind, VisitBlock, decode_id, kind_code},
+    block::{EventColumn, EventKind, HitKind, VisitBlock, decode_id, kind_code},
 };
 
 use crate::event_set::{EventSet, MatchBitmaps};
@@ -68,6 +68,23 @@ fn goal_bitmap(goal: &Goal, block: &VisitBlock) -> Vec<u64> {
             block.match_bitmap(EventColumn::Kind, is_kind(EventKind::Pageview)),
         ),
     };
+    if matches!(goal.condition(), GoalTrigger::EventName(_)) {
+        let sent_name = |number| {
+            values?
+                .details(decode_id(number))
+                .filter(|it| it.values_of(HitKind::FORMER_NAME).next().is_none())
+                .and_then(|it| it.values_of(HitKind::SENT_NAME).next())
+        };
+        let renamed = block.match_bitmap(EventColumn::Details, |number| {
+            values.zip(sent_name(number)).is_some_and(|(values, name)| {
+                goal.matches_name(values.text(name), GoalRules::Lenient)
+            })
+        });
+        found
+            .iter_mut()
+            .zip(renamed)
+            .for_each(|(found, renamed)| *found |= renamed);
+    }
     for (found, kinds) in found.iter_mut().zip(kinds) {
         *found &= kinds;
     }

@@ -24,6 +24,7 @@ mod people;
 mod query;
 mod refs;
 mod returning;
+mod revenue_converter;
 mod rows;
 mod site_visits;
 mod stored_hours;
@@ -34,18 +35,19 @@ mod whole_visits;
 
 pub use analysis::{
     AnalysisSource, Analyzer, AttributionCounts, AttributionQuery, CONVERSION_PARTS, Cause,
-    ChangeExplanation, ChangeQuery, CohortCell, CohortCounts, CohortQuery, CohortTable,
-    Contribution, Credit, DescribedEvent, DescribedVisit, ExperimentCounts, ExperimentQuery,
-    FUNNEL_STEPS_MAX, FunnelCell, FunnelCounts, FunnelQuery, Grouping, JourneyCounts, JourneyQuery,
-    MetricPeriod, MetricShape, NodeCounts, PeriodFigures, RevenueTotals, StepCounts, SuggestedStep,
-    TouchModel, VariantCounts, VisitKey, VisitList, VisitListQuery, VisitMetric, VisitSelection,
-    VisitStep,
+    ChangeExplanation, ChangeHistory, ChangeQuery, CohortCell, CohortCounts, CohortQuery,
+    CohortTable, Contribution, Credit, DescribedEvent, DescribedVisit, ExperimentCounts,
+    ExperimentQuery, FUNNEL_STEPS_MAX, FunnelCell, FunnelCounts, FunnelQuery, Grouping,
+    JourneyCounts, JourneyQuery, MetricPeriod, MetricShape, NodeCounts, PeriodFigures,
+    RevenueTotals, StepCounts, SuggestedStep, TouchModel, VariantCounts, VisitKey, VisitList,
+    VisitListQuery, VisitMetric, VisitSelection, VisitStep,
 };
 pub use field::{Field, HistoryField};
 pub use filter::{Filter, Matcher};
 pub use measures::{UserCount, VitalSamples};
 pub use people::{People, PeopleSource};
 pub use query::{Measure, ScanError, ScanLimits, ScanQuery, ScanResult, ScanRow};
+pub use revenue_converter::RevenueConverter;
 pub use site_visits::{Shard, SiteVisits};
 pub use stored_hours::{ReadHours, StoredHoursKey};
 pub use user_links::UserLinks;

@@ -57,6 +57,7 @@ struct VisitStart {
     person: u64,
     run_first_ms: i64,
     visitor: u64,
+    is_unattended: bool,
     time_ms: i64,
     source: u32,
 }
@@ -82,7 +83,7 @@ impl People {
                 visits,
                 &[EventColumn::Details],
                 |block, segment, time_ms| {
-                    if people.links.has_user(segment.visitor) || has_lasting_id(block, segment) {
+                    if people.links.has_user(segment.owner()) || has_lasting_id(block, segment) {
                         runs.insert((segment.visitor, segment.run.0));
                         person_keys.insert(people.person(segment));
                         end_ms = end_ms.max(time_ms + 1);
@@ -133,6 +134,7 @@ impl People {
                         person,
                         run_first_ms: segment.run.0,
                         visitor: segment.visitor,
+                        is_unattended: !segment.is_attended(),
                         time_ms,
                         source: intern_source(block, segment, sources),
                     });
@@ -153,10 +155,19 @@ impl People {
         starts.dedup_by_key(|start| (start.visitor, start.run_first_ms));
         let (mut texts, mut entries) = (Vec::new(), HashMap::new());
         for visits in starts.chunk_by(|one, other| one.person == other.person) {
-            let first_source = visits.first().map_or(0, |first| first.source);
-            for (number, visit) in (1_u32..).zip(visits) {
+            let Some(first_source) = visits
+                .iter()
+                .find(|it| !it.is_unattended)
+                .map(|first| first.source)
+            else {
+                continue;
+            };
+            let mut number = 0;
+            for visit in visits {
+                // An event without a visit has the history of the person's latest visit.
+                number += u32::from(!visit.is_unattended);
                 let run = (visit.visitor, visit.run_first_ms);
-                if runs.contains(&run) {
+                if number > 0 && runs.contains(&run) {
                     let intern = || {
                         texts.push(Text::from(format!(
                             "{number} {}",
@@ -175,7 +186,7 @@ impl People {
     }
 
     fn person(&self, segment: &BlockSegment) -> u64 {
-        self.links.user(segment).unwrap_or(segment.visitor)
+        self.links.user(segment).unwrap_or(segment.owner())
     }
 
     /// Returns a visit's entry in the dictionary.

@@ -161,7 +161,7 @@ impl ScanQuery {
         }
         let mut add_field = |field: &Field| {
             columns.add(match field {
-                Field::Goal => &[EventColumn::Name, EventColumn::Page],
+                Field::Goal => &[EventColumn::Name, EventColumn::Page, EventColumn::Details],
                 Field::Property(_)
                 | Field::PropertyName
                 | Field::Revenue
@@ -190,7 +190,8 @@ impl ScanQuery {
         for measure in &self.measures {
             match measure {
                 Measure::WholeVisits | Measure::Users => {}
-                Measure::Revenue | Measure::WebVitals => columns.add(&[EventColumn::Details]),
+                Measure::Revenue => columns.add(&[EventColumn::Details]),
+                Measure::WebVitals => columns.add(&[EventColumn::Details, EventColumn::Page]),
                 Measure::EngagedVisits => columns.add(&[
                     EventColumn::Name,
                     EventColumn::Page,

@@ -30,6 +30,8 @@ pub(crate) struct ValueRef {
 pub(crate) struct VisitRef {
     /// The time of the first event that is not an engagement event.
     pub(crate) first_ms: i64,
+    /// False if nobody is present at the events, which then count without a visit or a visitor.
+    pub(crate) is_attended: bool,
     client: ValueRef,
     geo: ValueRef,
     acquisition: ValueRef,
@@ -75,15 +77,37 @@ impl VisitRef {
             .iter()
             .find_map(|segment| Some((segment, segment.segment.origin()?)));
         let (segment, first) = found?;
+        let value = |attribute: Attribute| {
+            let knows =
+                |it: &&SegmentRef<'_>| it.segment.knows.get(attribute as usize) == Some(&true);
+            let supplier = segments.iter().find(knows).unwrap_or(segment);
+            supplier.value_at(attribute.of(supplier.segment))
+        };
         Some(Self {
             first_ms: segment.time_ms(first),
-            client: segment.value_at(segment.segment.client),
-            geo: segment.value_at(segment.segment.geo),
-            acquisition: segment.value_at(segment.segment.acquisition),
+            is_attended: segments.iter().any(|it| it.segment.is_attended()),
+            client: value(Attribute::Client),
+            geo: value(Attribute::Geo),
+            acquisition: value(Attribute::Acquisition),
             entry: PageRef::NONE,
             exit: PageRef::NONE,
             history: ValueRef::NONE,
         })
+    }
+
+    /// Returns a placeholder for events that belong to no visit.
+    pub(crate) fn without_attributes(first: &SegmentRef<'_>) -> Self {
+        let unknown = first.value_at(NO_VALUE);
+        Self {
+            first_ms: first.time_ms(first.segment.first),
+            is_attended: false,
+            client: unknown,
+            geo: unknown,
+            acquisition: unknown,
+            entry: PageRef::NONE,
+            exit: PageRef::NONE,
+            history: ValueRef::NONE,
+        }
     }
 
     pub(crate) const fn attribute(&self, attribute: Attribute) -> ValueRef {

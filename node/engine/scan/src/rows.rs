@@ -104,8 +104,10 @@ pub(crate) struct RowAccumulator<'a> {
     visits: u32,
     first_visit: u32,
     visitor: Option<u64>,
-    /// The user of the current visit, if users are counted and the visitor is linked to one.
-    person: Option<u64>,
+    /// The users of the current visit, if users are counted. It has several only on a shared device.
+    pub(super) users: Vec<u64>,
+    /// Whether the current events count as a visit of a visitor.
+    is_attended: bool,
     /// The first entry is a placeholder for groups that have not been counted yet.
     counts: Vec<Counts>,
     rows: Vec<RowDetails>,
@@ -129,7 +131,8 @@ impl<'a> RowAccumulator<'a> {
             visits: 0,
             first_visit: 0,
             visitor: None,
-            person: None,
+            users: Vec::new(),
+            is_attended: true,
             counts: Vec::new(),
             rows: Vec::new(),
             hidden_rows: 0,
@@ -161,8 +164,8 @@ impl<'a> RowAccumulator<'a> {
     }
 
     /// Starts a new visit for the following calls to [`Self::count`]. The visits of a visitor must be consecutive.
-    pub(crate) fn begin_visit(&mut self, visitor: u64, person: Option<u64>) {
-        self.person = person;
+    pub(crate) fn begin_visit(&mut self, visitor: u64, is_attended: bool) {
+        self.is_attended = is_attended;
         self.visits += 1;
         if self.visitor != Some(visitor) {
             (self.visitor, self.first_visit) = (Some(visitor), self.visits);
@@ -172,8 +175,11 @@ impl<'a> RowAccumulator<'a> {
     /// Counts events and page views of the current visit.
     #[inline]
     pub(crate) fn count(&mut self, bucket: Option<u32>, group: u32, counted: (u32, u32)) {
-        if let Some(person) = self.person {
-            self.count_person(bucket, group, person);
+        if !self.is_attended {
+            return self.count_without_visit(bucket, group, counted);
+        }
+        if !self.users.is_empty() {
+            self.count_users(bucket, group);
         }
         let bucket = bucket.unwrap_or(OUTSIDE);
         let latest = self.latest.get(group as usize).copied();
@@ -190,13 +196,21 @@ impl<'a> RowAccumulator<'a> {
     }
 
     #[inline(never)]
-    fn count_person(&mut self, bucket: Option<u32>, group: u32, person: u64) {
-        let visitor = self.visitor;
+    fn count_without_visit(&mut self, bucket: Option<u32>, group: u32, (events, _): (u32, u32)) {
+        if let Some(extra) = self.extra(bucket, group) {
+            extra.cell.events += u64::from(events);
+        }
+    }
+
+    #[inline(never)]
+    fn count_users(&mut self, bucket: Option<u32>, group: u32) {
+        let (visitor, users) = (self.visitor, take(&mut self.users));
         if let Some(extra) = self.extra(bucket, group) {
             extra.users.linked_visitors += u64::from(extra.linked_visitor != visitor);
             extra.linked_visitor = visitor;
-            extra.users.people.insert(person);
+            extra.users.people.extend(&users);
         }
+        self.users = users;
     }
 
     /// Counts in a row other than the one in which the group was last counted.

@@ -10,6 +10,7 @@ use ringtail_proto::{HourStart, RowReader, SiteRow, UnixMillis};
 use smallvec::SmallVec;
 
 use crate::{
+    RevenueConverter,
     people::People,
     stored_hours::{BlockLoader, ReadHours, StoredHoursKey},
 };
@@ -25,6 +26,8 @@ pub struct SiteVisits {
     pub(crate) blocks: Vec<Arc<VisitBlock>>,
     in_memory: usize,
     pub(crate) people: Option<Arc<People>>,
+    /// If this is set, scans sum revenue in the reporting currency.
+    pub converter: Option<Arc<RevenueConverter>>,
     /// By visitor id, the time spans of the in-memory runs that extend into stored hours. The stored rows of these runs
     /// are out of date.
     spans_in_memory: IdMap<u64, SmallVec<[(i64, i64); 1]>>,

@@ -4,10 +4,9 @@ use std::{num::NonZeroU64, ops::ControlFlow};
 
 use ringtail_analytics::{
     SiteView,
-    block::{BlockSegment, IdMap, VisitorLink},
+    block::{BlockSegment, IdMap, Sighting, VisitorLink},
 };
 use ringtail_proto::RowReader;
-use smallvec::SmallVec;
 
 use crate::query::ScanError;
 
@@ -17,8 +16,10 @@ const LINK_BYTES: usize = 80;
 /// The links between a site's visitors and users.
 #[derive(Debug, Default)]
 pub struct UserLinks {
-    /// The links of the visitors who have several users, with the key of each user.
-    links: IdMap<u64, SmallVec<[(VisitorLink, u64); 1]>>,
+    /// The periods of each user, for the visitors who have several.
+    shared: IdMap<u64, Vec<Sighting>>,
+    /// For those visitors, the time from which the periods are exact. Earlier ones reach from a user's first event to the last.
+    sighted_since: IdMap<u64, i64>,
     /// The user of each visitor, or `None` if there are several. It is small enough for a lookup per visit.
     only_users: IdMap<u64, Option<NonZeroU64>>,
 }
@@ -48,7 +49,28 @@ impl UserLinks {
         if is_cancelled() {
             return Err(ScanError::Cancelled);
         }
-        Ok((bytes <= bytes_max).then(|| Self::from_links(&links)))
+        if bytes > bytes_max {
+            return Ok(None);
+        }
+        let mut all = Self::from_links(&links);
+        for (visitor, periods) in &mut all.shared {
+            let mut sightings = view.sightings(*visitor, rows)?;
+            bytes += size_of_val(sightings.as_slice());
+            if bytes > bytes_max {
+                return Ok(None);
+            }
+            // Before the first sighting, only the links show who had the device.
+            if let Some(since_ms) = sightings.first().map(|first| first.first_ms) {
+                let earlier = periods.iter().filter(|it| it.first_ms < since_ms);
+                sightings.extend(earlier.map(|it| Sighting {
+                    last_ms: it.last_ms.min(since_ms - 1),
+                    ..*it
+                }));
+                *periods = sightings;
+                all.sighted_since.insert(*visitor, since_ms);
+            }
+        }
+        Ok(Some(all))
     }
 
     fn from_links(links: &[(VisitorLink, u64)]) -> Self {
@@ -64,10 +86,11 @@ impl UserLinks {
             .iter()
             .filter(|(link, _)| all.only_users.get(&link.visitor) == Some(&None))
         {
-            all.links
-                .entry(link.visitor)
-                .or_default()
-                .push((*link, *user));
+            all.shared.entry(link.visitor).or_default().push(Sighting {
+                first_ms: link.first_ms,
+                last_ms: link.last_ms,
+                user: *user,
+            });
         }
         all
     }
@@ -81,35 +104,52 @@ impl UserLinks {
     /// nearest to the visit, and the newer one in a tie.
     #[inline]
     pub(crate) fn user(&self, segment: &BlockSegment) -> Option<u64> {
-        let only = self.only_users.get(&segment.visitor)?;
+        self.user_at(segment.owner(), segment.run)
+    }
+
+    /// Returns the key of the user who had a device in a period.
+    #[must_use]
+    pub fn user_at(&self, visitor: u64, period: (i64, i64)) -> Option<u64> {
+        let only = self.only_users.get(&visitor)?;
         only.map(NonZeroU64::get)
-            .or_else(|| self.nearest_user(segment))
+            .or_else(|| self.nearest_user(visitor, period))
     }
 
     #[cold]
-    fn nearest_user(&self, segment: &BlockSegment) -> Option<u64> {
-        let (first_ms, last_ms) = segment.run;
-        let nearest = self
-            .links
-            .get(&segment.visitor)?
-            .iter()
-            .min_by_key(|(link, user)| {
-                let distance_ms = (link.first_ms - last_ms)
-                    .max(first_ms - link.last_ms)
-                    .max(0);
-                (distance_ms, -link.first_ms, *user)
-            });
-        nearest.map(|(_, user)| *user)
+    fn nearest_user(&self, visitor: u64, period: (i64, i64)) -> Option<u64> {
+        let periods = self.shared.get(&visitor)?.iter();
+        Some(
+            periods
+                .min_by_key(|it| (it.distance_ms(period), -it.first_ms, it.user))?
+                .user,
+        )
     }
 
-    /// Returns the keys of all users who were seen with a visitor id.
+    pub(crate) fn is_shared(&self, visitor: u64) -> bool {
+        self.shared.contains_key(&visitor)
+    }
+
+    /// Returns the keys of the users that a visit on a shared device states.
+    pub(crate) fn users_during(&self, segment: &BlockSegment) -> impl Iterator<Item = u64> {
+        let since_ms = self
+            .sighted_since
+            .get(&segment.visitor)
+            .copied()
+            .unwrap_or(i64::MAX);
+        let periods = self.shared.get(&segment.visitor).into_iter().flatten();
+        periods
+            .filter(move |it| it.first_ms >= since_ms && it.distance_ms(segment.run) == 0)
+            .map(|it| it.user)
+    }
+
+    /// Returns the keys of all users who were seen with a visitor id. A key can occur several times.
     pub(crate) fn users_of(&self, visitor: u64) -> impl Iterator<Item = u64> {
         let several = self
-            .links
+            .shared
             .get(&visitor)
             .into_iter()
             .flatten()
-            .map(|(_, user)| *user);
+            .map(|it| it.user);
         several.chain(
             self.only_users
                 .get(&visitor)

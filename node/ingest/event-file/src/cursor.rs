@@ -22,6 +22,8 @@ pub struct FileCursor {
     /// The default currency, once an amount has used it.
     pub(crate) assumed_currency: Option<CurrencyCode>,
     pub(crate) lookahead: Option<Lookahead>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) edition: Option<Edition>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -42,6 +44,18 @@ pub(crate) struct Lookahead {
     pub(crate) position: FilePosition,
     /// The line and the cause of the error if the search fails. A search for the amount scope has none.
     pub(crate) error: Option<(u64, String)>,
+}
+
+/// Tells one export of a shop's orders from another. The lines of an order add up within an edition, wherever they are
+/// in the file, and a newer edition replaces an older one.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Edition {
+    /// A hash of the options and all chunks.
+    pub(crate) hash: u64,
+    /// The latest time in the file, which cannot have been written before it.
+    pub(crate) latest_ms: Option<i64>,
+    /// The start of the part that the other fields do not cover yet.
+    pub(crate) unread: Option<FilePosition>,
 }
 
 impl FileCursor {
@@ -81,9 +95,12 @@ impl FileCursor {
         options.into_iter().flatten().collect()
     }
 
+    pub(crate) fn survey_position(&self) -> Option<FilePosition> {
+        self.edition?.unread
+    }
+
     pub(crate) fn next_position(&self) -> FilePosition {
-        self.lookahead
-            .as_ref()
-            .map_or(self.position, |it| it.position)
+        let ahead = self.lookahead.as_ref().map(|it| it.position);
+        ahead.or(self.survey_position()).unwrap_or(self.position)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use ringtail_proto::{EventExtras, EventFlags, EventRate, VisitorId};
+use ringtail_proto::{EventExtras, EventFlags, EventRate, OrderDetails, Presence, VisitorId};
 use ringtail_table::preview;
 use serde::Deserialize;
 
@@ -61,6 +61,9 @@ struct ExportLine<'a> {
     follows_user: bool,
     trusted: bool,
     anonymous: bool,
+    presence: Scalar<'a>,
+    order_details: Scalar<'a>,
+    sent_name: Scalar<'a>,
 }
 
 #[derive(Default, Deserialize)]
@@ -121,6 +124,8 @@ impl<'a> ExportLine<'a> {
             lcp_ms: self.vitals.lcp.number("lcp", 0)?,
             inp_ms: self.vitals.inp.number("inp", 0)?,
             cls_thousandths: self.vitals.cls.number("cls", 3)?,
+            order: read_order_details(&self.order_details.0)?,
+            sent_name: self.sent_name.0.into(),
         };
         let exported = ExportedFields::new(
             [&self.visitor.0, &self.visitor_previous.0],
@@ -158,6 +163,7 @@ impl<'a> ExportLine<'a> {
             scroll_depth: self.scroll_depth.number("scroll_depth", 0)?,
             engaged_ms: self.engaged_ms.number("engaged_ms", 0)?,
             is_passive: self.interactive == Some(false),
+            presence: read_presence(&self.presence.0)?,
             exported: Some(exported),
             ..FileEvent::default()
         })
@@ -192,4 +198,20 @@ fn read_visitor(text: &str) -> Result<VisitorId, String> {
             preview(text)
         )
     })
+}
+
+pub(crate) fn read_presence(name: &str) -> Result<Option<Presence>, String> {
+    let invalid = || {
+        format!(
+            "the presence `{}` is not action, passive, remote or absent",
+            preview(name)
+        )
+    };
+    (!name.is_empty())
+        .then(|| Presence::from_name(name).ok_or_else(invalid))
+        .transpose()
+}
+
+pub(crate) fn read_order_details(json: &str) -> Result<Option<Box<OrderDetails>>, String> {
+    (!json.is_empty()).then(|| parse(json)).transpose()
 }

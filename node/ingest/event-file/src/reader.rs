@@ -7,6 +7,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::{
     FileCursor, FileRecord,
+    cursor::Edition,
     cursor::{FileLayout, FilePosition, Lookahead},
     json::JsonLayout,
     table::{AmountScope, TableChunk, TableLayout},
@@ -26,6 +27,8 @@ pub struct FileOptions {
     pub currency: Option<CurrencyCode>,
     /// The currency of amounts without a currency sign, if the user has stated none.
     pub site_currency: Option<CurrencyCode>,
+    /// Whether a file may change known orders, which requires feature level 9. Otherwise the first copy of an order counts.
+    pub has_order_records: bool,
 }
 
 /// The state after a chunk.
@@ -90,7 +93,9 @@ pub fn read_chunk(
                     FileRecord::Warning(warning.to_owned()),
                 );
             }
-            let is_settled = resolve_ambiguities(&mut cursor, &table, text, options)?;
+            let is_settled = (cursor.survey_position().is_some()
+                || resolve_ambiguities(&mut cursor, &table, text, options)?)
+                && survey(&mut cursor, &table, text, options)?;
             is_settled.then(|| table.read(&mut cursor, options, sink))
         }
     };
@@ -136,6 +141,7 @@ fn detect(chunk: &[u8], options: &FileOptions) -> Result<(FileCursor, Vec<String
         amount_scope: None,
         assumed_currency: None,
         lookahead: None,
+        edition: None,
     };
     Ok((cursor, ignored))
 }
@@ -181,6 +187,41 @@ fn resolve_ambiguities(
         error,
     });
     Ok(false)
+}
+
+/// Returns true if the chunk's records can be read now. A table of orders is first read to its end for its [`Edition`].
+fn survey(
+    cursor: &mut FileCursor,
+    table: &TableChunk,
+    text: ChunkText<'_>,
+    options: &FileOptions,
+) -> Result<bool, TableError> {
+    let is_start = cursor.edition.is_none();
+    let is_needed = if is_start {
+        options.has_order_records && table.states_orders()
+    } else {
+        cursor.survey_position().is_some()
+    };
+    if !is_needed {
+        return Ok(true);
+    }
+    let (hash, latest_ms) = cursor
+        .edition
+        .map_or((cursor.hash, None), |it| (it.hash, it.latest_ms));
+    let is_end = text.is_end_of_file(table.end);
+    let edition = Edition {
+        hash: xxh3_64_with_seed(text.bytes, hash),
+        latest_ms: latest_ms.max(table.latest_ms(cursor.notation, options)),
+        unread: (!is_end)
+            .then(|| position_at(cursor, text, table.end))
+            .transpose()?,
+    };
+    cursor.edition = Some(edition);
+    if is_end {
+        // Another file that starts alike must not resume this import, or its edition would lack the skipped lines.
+        cursor.hash = edition.hash;
+    }
+    Ok(is_start && is_end)
 }
 
 /// Converts a position in the text to one in the file. Fails if the chunk has made no progress.

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use ringtail_proto::{ClientInfo, EventExtras, Geo, Revenue, VisitorId};
+use ringtail_proto::{ClientInfo, EventExtras, Geo, Presence, Revenue, VisitorId};
 
 /// The content of a line, or of the rows of one order.
 #[derive(Debug)]
@@ -54,6 +54,7 @@ pub struct FileEvent<'a> {
     pub engaged_ms: Option<u32>,
     /// Whether the event is non-interactive.
     pub is_passive: bool,
+    pub presence: Option<Presence>,
     /// Set for an event of Ringtail's export, whose page and referrer are already in their stored form.
     pub exported: Option<ExportedFields<'a>>,
 }

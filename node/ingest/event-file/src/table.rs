@@ -8,6 +8,7 @@ mod field;
 mod header_currency;
 mod orders;
 mod refunds;
+mod statement;
 mod status;
 
 use std::cell::Cell;
@@ -23,6 +24,7 @@ use self::{
     field::Field,
     orders::RowGroup,
     refunds::RefundReader,
+    statement::StatementWriter,
 };
 use crate::{
     FileCursor, FileOptions, FileRecord, export,
@@ -55,7 +57,11 @@ impl TableLayout {
         let (mut names, mut ignored) = (header.names.clone(), Vec::new());
         for (column, name) in names.iter_mut().enumerate() {
             if !columns.is_used(column) && !name.is_empty() {
-                ignored.push(preview(&std::mem::take(name)));
+                let name = std::mem::take(name);
+                // The `counted_` columns of an export follow from the others, so nothing is lost.
+                if schema != TableSchema::Export || !name.starts_with("counted_") {
+                    ignored.push(preview(&name));
+                }
             }
         }
         if names.iter().map(String::len).sum::<usize>() > NAMES_BYTES_MAX {
@@ -164,12 +170,36 @@ impl TableChunk {
         })
     }
 
+    /// Returns true if the table describes whole orders, or has one row for each of their lines.
+    pub(crate) fn states_orders(&self) -> bool {
+        self.columns.schema.is_of_orders()
+            || self.columns.schema == TableSchema::Events && self.columns.has_item_rows()
+    }
+
+    /// Returns the latest valid time in the rows.
+    pub(crate) fn latest_ms(&self, mut notation: Notation, options: &FileOptions) -> Option<i64> {
+        self.observe(&mut notation);
+        let cells = self.cells_of(&[
+            Field::Time,
+            Field::RefundTime,
+            Field::Cancelled,
+            Field::UpdateTime,
+        ]);
+        cells
+            .filter_map(|(.., cell)| {
+                Some(
+                    notation
+                        .timestamp(cell, &options.zone)
+                        .ok()?
+                        .as_millisecond(),
+                )
+            })
+            .max()
+    }
+
     /// Returns a warning if a table of orders has no amounts.
     pub(crate) fn header_warning(&self) -> Option<&'static str> {
-        let has_orders = matches!(
-            self.columns.schema,
-            TableSchema::Orders | TableSchema::Shopify
-        );
+        let has_orders = self.columns.schema.is_of_orders();
         let has_amounts = [Field::Total, Field::LineTotal, Field::ItemPrice]
             .into_iter()
             .any(|it| self.columns.has(it));
@@ -201,8 +231,12 @@ impl TableChunk {
         }
         let groups = self.groups(rows, cursor.notation, options);
         let refunds = RefundReader::new(&groups);
+        let mut statements = cursor
+            .edition
+            .map(|edition| StatementWriter::new(edition, cursor.amount_scope));
         for group in &groups {
-            if let Err(error) = group.read(cursor.amount_scope, &refunds, sink) {
+            if let Err(error) = group.read(cursor.amount_scope, &refunds, statements.as_mut(), sink)
+            {
                 sink(error.line, FileRecord::Invalid(error.cause));
             }
         }

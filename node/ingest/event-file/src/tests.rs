@@ -1,4 +1,5 @@
 mod orders;
+mod statements;
 
 use jiff::{Timestamp, tz::TimeZone};
 use rand::{Rng, SeedableRng, rngs::StdRng};
@@ -24,7 +25,17 @@ const GA4: &str = r#"{"event_name":"session_start","event_timestamp":"1709287200
 
 /// Reads a file in chunks of `size` bytes and prints its records, followed by the error that ended it.
 fn read_in_chunks(file: &[u8], size: usize) -> Vec<String> {
+    read_with(file, size, false, print)
+}
+
+fn read_with(
+    file: &[u8],
+    size: usize,
+    has_order_records: bool,
+    print: fn(FileRecord<'_>) -> String,
+) -> Vec<String> {
     let options = FileOptions {
+        has_order_records,
         zone: TimeZone::get("Europe/Berlin").unwrap(),
         notation: ringtail_table::Notation::default(),
         currency: None,

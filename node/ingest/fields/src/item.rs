@@ -54,7 +54,7 @@ impl<'a, V: ItemValue<'a>> ItemFields<V> {
         }
     }
 
-    /// Returns the item, and the name of a field that was left out because it is invalid. An item without a whole,
+    /// Returns the item, and the name of a field that was left out because it is invalid. An item without a
     /// positive quantity gets the quantity 0, for which the pipeline skips and reports it.
     pub fn read(
         self,
@@ -62,13 +62,13 @@ impl<'a, V: ItemValue<'a>> ItemFields<V> {
     ) -> (EventItem, Option<&'static str>) {
         let quantity = match self.quantity.to_text().map(|text| Quantity::parse(&text)) {
             Ok(Quantity::Plain(quantity)) => quantity,
+            Ok(Quantity::Fractional(thousandths)) => return self.portion(thousandths, read_price),
             _ => 0,
         };
         self.with_quantity(quantity, read_price)
     }
 
-    /// Returns the item of a file. As in a table, its quantity may have thousands separators. A fractional quantity
-    /// becomes 0, which omits only the item.
+    /// Returns the item of a file. As in a table, its quantity may have thousands separators.
     ///
     /// # Errors
     ///
@@ -80,11 +80,27 @@ impl<'a, V: ItemValue<'a>> ItemFields<V> {
         let text = self.quantity.to_text().map_err(|_| "quantity")?;
         let (quantity, invalid_quantity) = match Quantity::parse(&text) {
             Quantity::Plain(quantity) | Quantity::Formatted(quantity) => (quantity, None),
-            Quantity::Fractional => (0, None),
+            Quantity::Fractional(thousandths) => {
+                let (item, invalid) = self.portion(thousandths, read_price);
+                return invalid.map_or(Ok(item), Err);
+            }
             Quantity::Invalid => (0, Some("quantity")),
         };
         let (item, invalid) = self.with_quantity(quantity, read_price);
         invalid.or(invalid_quantity).map_or(Ok(item), Err)
+    }
+
+    /// Returns a fractional quantity, such as 1.5 kg, as one unit with the price of the whole line.
+    fn portion(
+        self,
+        thousandths: i64,
+        read_price: impl FnOnce(V) -> Result<Option<i64>, InvalidValue>,
+    ) -> (EventItem, Option<&'static str>) {
+        let line_price = |price| {
+            i64::try_from(i128::from(price) * i128::from(thousandths) / 1_000)
+                .map_err(|_| InvalidValue)
+        };
+        self.with_quantity(1, |price| read_price(price)?.map(line_price).transpose())
     }
 
     fn with_quantity(
@@ -116,8 +132,8 @@ enum Quantity {
     Plain(u32),
     /// Any other number that is whole when rounded to thousandths, such as `1,000` or 0.
     Formatted(u32),
-    /// A positive number with a fraction, such as a weight.
-    Fractional,
+    /// A positive number with a fraction, such as a weight, in thousandths.
+    Fractional(i64),
     /// A negative number, a formatted one that is too large, or not a number.
     Invalid,
 }
@@ -135,7 +151,7 @@ impl Quantity {
         }
         match parse_fixed(text, NumberUnit::Plain, DecimalMark::Point, 3) {
             None | Some(..0) => Self::Invalid,
-            Some(thousandths) if thousandths % 1_000 != 0 => Self::Fractional,
+            Some(thousandths) if thousandths % 1_000 != 0 => Self::Fractional(thousandths),
             Some(thousandths) => {
                 u32::try_from(thousandths / 1_000).map_or(Self::Invalid, Self::Formatted)
             }

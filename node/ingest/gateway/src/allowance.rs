@@ -14,6 +14,8 @@ use tokio::sync::Notify;
 
 /// The age at which a count is repeated, so that a quiet node notices the events that other nodes accept.
 const COUNT_AGE_MS_MAX: i64 = 60_000;
+/// How far sales with a key may exceed the limit. Anyone can use up the limit itself with page views.
+const SALES_RESERVE_PERCENT: u64 = 10;
 
 /// The part of a site's monthly events that this node may accept before the next count.
 #[derive(Debug)]
@@ -27,6 +29,7 @@ pub struct MonthlyAllowance {
     /// Events are dropped before this time.
     exhausted_until_ms: AtomicI64,
     is_count_requested: AtomicBool,
+    has_sales_reserve: AtomicBool,
 }
 
 impl MonthlyAllowance {
@@ -40,6 +43,7 @@ impl MonthlyAllowance {
             counted_at_ms: AtomicI64::new(i64::MIN),
             exhausted_until_ms: AtomicI64::new(i64::MIN),
             is_count_requested: AtomicBool::new(false),
+            has_sales_reserve: AtomicBool::new(true),
         }
     }
 
@@ -51,6 +55,17 @@ impl MonthlyAllowance {
         self.counted_at_ms.store(now.0, Relaxed);
         let until = if left == 0 { month_end.0 } else { i64::MIN };
         self.exhausted_until_ms.store(until, Relaxed);
+        let reserve = self
+            .events_max
+            .saturating_mul(SALES_RESERVE_PERCENT)
+            .div_ceil(100);
+        self.has_sales_reserve
+            .store(events < self.events_max.saturating_add(reserve), Relaxed);
+    }
+
+    /// Returns true if a sale with a key is accepted although the limit is reached.
+    pub(crate) fn has_sales_reserve(&self) -> bool {
+        self.has_sales_reserve.load(Relaxed)
     }
 }
 
@@ -95,6 +110,15 @@ impl CountRequests {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn sales_reserve_ends_a_tenth_above_the_limit() {
+        let allowance = MonthlyAllowance::new(SiteId(1), 100);
+        for (events, expected) in [(109, true), (110, false), (0, true)] {
+            allowance.record_count(events, UnixMillis(9), 1, UnixMillis(1));
+            assert_eq!(allowance.has_sales_reserve(), expected, "{events}");
+        }
+    }
 
     #[test]
     fn few_counts_stop_a_site_at_its_limit_until_the_month_ends() {

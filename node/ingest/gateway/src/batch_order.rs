@@ -3,6 +3,8 @@
 //! Partitions order events by time alone, so that the order of arrival does not matter. Such events therefore get
 //! consecutive milliseconds before they are logged, and replicas and replays all see the same times.
 
+use std::collections::HashSet;
+
 use ringtail_proto::{Event, UnixMillis, VisitorId};
 
 const MINUTE_MS: i64 = 60_000;
@@ -17,6 +19,14 @@ pub(crate) fn separate_equal_times(events: &mut [Event], receipt: UnixMillis) {
         .map(|(position, event)| (event.visitor, event.time.unwrap_or(receipt), position))
         .collect();
     keys.sort_unstable();
+    // A copy of an event will not count, so it must not move the events after it.
+    if keys
+        .array_windows()
+        .any(|[one, next]| (one.0, one.1) == (next.0, next.1))
+    {
+        let mut ids = HashSet::new();
+        keys.retain(|(.., position)| events.get(*position).is_some_and(|it| ids.insert(it.id)));
+    }
     for of_visitor in keys.chunk_by(|one, other| one.0 == other.0) {
         if of_visitor.len() < 2 {
             continue;

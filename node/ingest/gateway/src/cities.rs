@@ -8,7 +8,7 @@ use quick_cache::sync::Cache;
 use ringtail_proto::{Geo, Text};
 use serde::Deserialize;
 
-use crate::agents::truncate;
+use crate::{agents::truncate, place_names::PlaceNames};
 
 /// The maximum size of the file, which is held in memory.
 const FILE_BYTES_MAX: u64 = 1 << 30;
@@ -22,6 +22,7 @@ pub struct CityDatabase {
     reader: Reader<Vec<u8>>,
     /// The decoded records by their offset in the file.
     places: Cache<usize, Arc<Geo>>,
+    names: PlaceNames,
 }
 
 /// The reason why a file cannot be used as a [`CityDatabase`].
@@ -53,37 +54,50 @@ impl CityDatabase {
             return Err(CityDatabaseError::UnsuitableFile);
         }
         let reader = Reader::from_source(fs::read(path)?)?;
-        verify(&reader)?;
+        let names = verify(&reader)?;
         Ok(Self {
             reader,
             places: Cache::new(PLACES_MAX),
+            names,
         })
     }
 
     /// Returns the location of an address, or `None` if the database has no country for it.
     pub(crate) fn place(&self, address: IpAddr) -> Option<Arc<Geo>> {
         let found = self.reader.lookup(address.to_canonical()).ok()?;
-        let load = || decode(&found).ok().flatten().map(Arc::new).ok_or(());
+        let load = || {
+            decode(&found)
+                .ok()
+                .flatten()
+                .map(|place| Arc::new(self.names.qualify(place)))
+                .ok_or(())
+        };
         self.places.get_or_insert_with(&found.offset()?, load).ok()
     }
 }
 
 /// Decodes every record. `Reader::verify` is not used, because it rejects published files that have no description.
-fn verify(reader: &Reader<Vec<u8>>) -> Result<(), CityDatabaseError> {
+fn verify(reader: &Reader<Vec<u8>>) -> Result<PlaceNames, CityDatabaseError> {
     // A tree has one more leaf than nodes. The margin allows for subtrees that several networks share.
     let networks_max = (reader.metadata().node_count as usize).saturating_mul(8);
     let options = WithinOptions::default().include_networks_without_data();
     let (mut offsets, mut has_cities) = (HashSet::new(), false);
+    let mut names = PlaceNames::default();
     for (count, network) in reader.networks(options)?.enumerate() {
         if count > networks_max {
             return Err(MaxMindDbError::invalid_database("the search tree has a cycle").into());
         }
         let network = network?;
-        if offsets.insert(network.offset()) {
-            has_cities |= decode(&network)?.is_some_and(|place| !place.city.is_empty());
+        if offsets.insert(network.offset())
+            && let Some(place) = decode(&network)?
+        {
+            has_cities |= !place.city.is_empty();
+            names.add(&place);
         }
     }
-    has_cities.then_some(()).ok_or(CityDatabaseError::NoCities)
+    has_cities
+        .then_some(names)
+        .ok_or(CityDatabaseError::NoCities)
 }
 
 /// A record as MaxMind and DB-IP publish it.

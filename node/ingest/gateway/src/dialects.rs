@@ -9,6 +9,7 @@ pub(crate) mod extras;
 mod ga4;
 mod matomo;
 mod mixpanel;
+mod order_fields;
 pub(crate) mod pixel;
 pub(crate) mod plausible;
 mod posthog;

@@ -3,8 +3,8 @@
 use std::{borrow::Cow, net::IpAddr, sync::Arc};
 
 use ringtail_proto::{
-    Acquisition, ClientInfo, DropReason, Event, EventFlags, EventRole, Geo, Text, UnixMillis,
-    VisitorId,
+    Acquisition, ClientInfo, DropReason, Event, EventFlags, EventRole, Geo, OrderDetails, Presence,
+    Text, UnixMillis, VisitorId,
 };
 use ringtail_runtime::Clock;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -19,6 +19,7 @@ use crate::{
     page::Page,
     recent_drops::RecentDrops,
     salts::{Secret, random},
+    shared_ids::SharedIds,
     sites::{find_source, host_of, split_source_name},
     sources::Sources,
     steps::identity::VisitorSource,
@@ -39,6 +40,7 @@ pub(crate) struct Enricher {
     pub(crate) counters: Counters,
     pub(crate) recent_drops: RecentDrops,
     pub(crate) ignored_events: IgnoredEventLog,
+    pub(crate) shared_ids: SharedIds,
     pub(crate) count_requests: CountRequests,
     pub(crate) caches: WorkerCachePool,
     /// A secret hash seed, so that clients cannot target a cache slot.
@@ -67,6 +69,7 @@ impl Enricher {
             counters: Counters::new(),
             recent_drops: RecentDrops::new(),
             ignored_events: IgnoredEventLog::new(),
+            shared_ids: SharedIds::new(),
             count_requests: CountRequests::default(),
             caches: WorkerCachePool::new(),
             seed,
@@ -125,7 +128,9 @@ pub(crate) struct EventBuilder {
     /// The flags that describe the visitor id.
     pub(crate) flags: EventFlags,
     pub(crate) extras: Option<Text>,
-    /// True if the event's amount is the value of products that were not sold.
+    /// The order's further fields within their limits.
+    pub(crate) order: Option<Box<OrderDetails>>,
+    /// True if the event's amount is the value of products that were not sold, or lacks a key that the site requires.
     pub(crate) omits_revenue: bool,
     pub(crate) ignored_fields: IgnoredFields,
     /// The first drop reason, among the reasons for which dropped events are stored.
@@ -146,6 +151,7 @@ impl EventBuilder {
             visitor_previous: None,
             flags: EventFlags::default(),
             extras: None,
+            order: None,
             omits_revenue: false,
             ignored_fields: IgnoredFields::default(),
             dropped: None,
@@ -263,9 +269,18 @@ impl<'w> StepContext<'w, '_> {
         if !hit.is_interactive {
             self.builder.flags.0 |= EventFlags::NOT_INTERACTIVE;
         }
+        let site = self.builder.site.as_ref();
+        let needs_key = site.is_some_and(|site| site.config().sales_need_key);
+        if site.is_some_and(|site| !site.lacks_order_records) {
+            self.builder.flags.0 |= hit.level_9_flags();
+        } else if matches!(hit.presence, Some(Presence::Remote | Presence::Absent)) {
+            return Err(DropReason::UpgradePending);
+        }
         let mut id = hit.id.unwrap_or_else(|| self.enricher.ids.next());
-        if !hit.is_trusted && hit.extras.is_some() && hit.role() == EventRole::Order {
-            // A browser and a server may both use the order number as the event id, and the order needs both copies.
+        // A browser and a server may both use the order number as the event id. An order needs both copies, and so does a
+        // site that takes revenue only from the server's.
+        if !hit.is_trusted && (needs_key || hit.extras.is_some() && hit.role() == EventRole::Order)
+        {
             id.0 = !id.0;
         }
         Ok(Event {

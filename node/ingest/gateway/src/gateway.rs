@@ -147,6 +147,14 @@ impl Gateway {
             .of_site(site, self.enricher.clock.now())
     }
 
+    /// Returns a visitor or user id that very many devices of a site have sent within a day.
+    #[must_use]
+    pub fn shared_id(&self, site: SiteId) -> Option<String> {
+        self.enricher
+            .shared_ids
+            .of_site(site, self.enricher.clock.now())
+    }
+
     /// Returns the proxies that forward visitors' addresses but are not trusted. All visitors behind such a proxy count
     /// as one.
     #[must_use]

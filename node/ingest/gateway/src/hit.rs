@@ -3,7 +3,9 @@
 use std::{borrow::Cow, net::IpAddr};
 
 use ringtail_fields::InvalidValue;
-use ringtail_proto::{EventExtras, EventId, EventRole, Revenue, UnixMillis};
+use ringtail_proto::{
+    EventExtras, EventFlags, EventId, EventRole, OrderDetails, Presence, Revenue, UnixMillis,
+};
 
 use crate::{
     IgnoredFields, StatedDevice, ignored_fields::OptionalField, steps::limits::CLIENT_ID_BYTES_MAX,
@@ -55,6 +57,8 @@ pub struct Hit<'a> {
     pub engaged_ms: u32,
     /// False for events that do not end a bounce.
     pub is_interactive: bool,
+    /// The presence that the sender stated.
+    pub presence: Option<Presence>,
     /// True if the URL fragment is part of the page.
     pub is_hash_routed: bool,
     /// The `Origin` header; empty when there is none.
@@ -78,6 +82,8 @@ pub struct Hit<'a> {
     pub has_country: bool,
     /// False if the page is unknown, because the URL is empty or identifies only the site.
     pub has_page: bool,
+    /// True if the order id that was sent was a placeholder.
+    pub has_replaced_order_id: bool,
     /// The invalid fields that the dialect ignored.
     pub ignored_fields: IgnoredFields,
 }
@@ -117,6 +123,7 @@ impl<'a> Hit<'a> {
             scroll_depth: None,
             engaged_ms: 0,
             is_interactive: true,
+            presence: None,
             is_hash_routed: false,
             origin: "",
             signals: PrivacySignals::default(),
@@ -127,6 +134,7 @@ impl<'a> Hit<'a> {
             has_server_address: false,
             has_server_agent: false,
             has_country: true,
+            has_replaced_order_id: false,
             ignored_fields: IgnoredFields::default(),
         }
     }
@@ -134,6 +142,44 @@ impl<'a> Hit<'a> {
     /// Returns the extras, and creates them if there are none.
     pub fn extras_mut(&mut self) -> &mut EventExtras {
         self.extras.get_or_insert_default()
+    }
+
+    /// Sets the further fields of the order, unless they are all empty.
+    pub(crate) fn set_order(&mut self, details: OrderDetails) {
+        if details != OrderDetails::default() {
+            self.extras_mut().order = Some(Box::new(details));
+        }
+    }
+
+    /// Sets the presence from the fields `presence` and `interactive`.
+    pub(crate) fn set_presence(
+        &mut self,
+        name: Result<Cow<'_, str>, InvalidValue>,
+        is_interactive: Option<bool>,
+    ) {
+        let stated = name.and_then(|name| match &*name {
+            "" => Ok(None),
+            name => Presence::from_name(name).map(Some).ok_or(InvalidValue),
+        });
+        let stated = self
+            .ignored_fields
+            .value_or_ignore(OptionalField::Presence, stated);
+        self.is_interactive = stated
+            .map(Presence::is_interactive)
+            .or(is_interactive)
+            .unwrap_or(true);
+        self.presence = stated.or((is_interactive == Some(true)).then_some(Presence::Action));
+    }
+
+    /// Returns the flags that hold the facts that feature level 9 needs.
+    pub(crate) fn level_9_flags(&self) -> u32 {
+        let flag = |is_set, flag| if is_set { flag } else { 0 };
+        self.presence.map_or(0, Presence::flags)
+            | flag(self.time.is_some(), EventFlags::OWN_TIME)
+            | flag(
+                self.user().is_some() && !self.is_trusted,
+                EventFlags::UNVERIFIED_USER,
+            )
     }
 
     /// Returns the visitor id that the sender chose, unless it is empty.
@@ -166,6 +212,7 @@ impl<'a> Hit<'a> {
     pub(crate) fn role(&self) -> EventRole {
         EventRole::of(
             self.name.trim().as_bytes(),
+            EventFlags(EventFlags::LEVEL_9),
             self.order_id().is_some(),
             self.revenue.is_some(),
             self.user().is_some(),

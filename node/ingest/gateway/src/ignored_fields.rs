@@ -27,11 +27,13 @@ pub(crate) enum OptionalField {
     Title,
     SearchTerm,
     Vitals,
+    Presence,
+    Order,
 }
 
 impl OptionalField {
     /// All fields, in bit order.
-    pub(crate) const ALL: [Self; 20] = [
+    pub(crate) const ALL: [Self; 22] = [
         Self::Url,
         Self::Domain,
         Self::Id,
@@ -52,6 +54,8 @@ impl OptionalField {
         Self::Title,
         Self::SearchTerm,
         Self::Vitals,
+        Self::Presence,
+        Self::Order,
     ];
 
     /// Returns the name used in responses and metrics, which is the same for all dialects.
@@ -77,6 +81,8 @@ impl OptionalField {
             Self::Title => "title",
             Self::SearchTerm => "search_term",
             Self::Vitals => "vitals",
+            Self::Presence => "presence",
+            Self::Order => "order",
         }
     }
 }

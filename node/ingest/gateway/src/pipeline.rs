@@ -7,7 +7,7 @@ use ringtail_proto::{DropReason, Event, UnixMillis};
 use crate::{
     Hit, IgnoredFields, SiteRules,
     enricher::{EnrichMode, Enricher, EventBuilder, StepContext},
-    ignored_events, steps,
+    ignored_events, placeholders, shared_ids, steps,
     worker_cache::WorkerCache,
 };
 
@@ -20,7 +20,7 @@ pub(crate) struct PipelineStep {
 /// All steps between parsing and routing.
 ///
 /// The limits come directly after the site lookup, so that no later step has to process unbounded text.
-pub(crate) const STEPS: [PipelineStep; 15] = [
+pub(crate) const STEPS: [PipelineStep; 17] = [
     PipelineStep {
         name: "site lookup",
         run: steps::site::run,
@@ -74,6 +74,14 @@ pub(crate) const STEPS: [PipelineStep; 15] = [
         run: steps::visitor::run,
     },
     PipelineStep {
+        name: "shared ids",
+        run: shared_ids::run,
+    },
+    PipelineStep {
+        name: "sales",
+        run: steps::sales::run,
+    },
+    PipelineStep {
         name: "extras",
         run: steps::extras::run,
     },
@@ -100,6 +108,10 @@ pub(crate) fn enrich(
     received_at: UnixMillis,
     mode: EnrichMode<'_>,
 ) -> Result<EnrichedEvent, DropReason> {
+    // The "visitor" of an access log is a host name.
+    let cleaned = placeholders::remove(hit, &enricher.ids)
+        .filter(|_| !matches!(mode, EnrichMode::Import { .. }));
+    let hit = cleaned.as_ref().unwrap_or(hit);
     let mut context = StepContext {
         enricher,
         cache,

@@ -38,6 +38,8 @@ pub struct SiteRulesInput {
     pub hashes_whole_addresses: bool,
     /// True while a node of the ring cannot read extras or link visitors to users.
     pub lacks_extras: bool,
+    /// True while a node of the ring cannot change orders or tell whether a person is present.
+    pub lacks_order_records: bool,
     /// The site's secret key for long-lived visitor hashes.
     pub sketch_key: u64,
     /// The settings record of the site.
@@ -65,6 +67,7 @@ pub struct SiteRules {
     pub(crate) keeps_percent_encoding: bool,
     pub(crate) hashes_whole_addresses: bool,
     pub(crate) lacks_extras: bool,
+    pub(crate) lacks_order_records: bool,
     pub(crate) sketch_key: u64,
     /// The excluded patterns, in the stored spelling of pages.
     pub(crate) excluded_paths: Vec<String>,
@@ -109,6 +112,7 @@ impl SiteRules {
             keeps_percent_encoding: input.keeps_percent_encoding,
             hashes_whole_addresses: input.hashes_whole_addresses,
             lacks_extras: input.lacks_extras,
+            lacks_order_records: input.lacks_order_records || input.lacks_extras,
             sketch_key: input.sketch_key,
             excluded_paths: input
                 .config
@@ -155,6 +159,12 @@ impl SiteRules {
     #[must_use]
     pub fn config(&self) -> &SiteConfig {
         &self.config
+    }
+
+    /// Returns true if all nodes of the ring can change orders.
+    #[must_use]
+    pub const fn has_order_records(&self) -> bool {
+        !self.lacks_order_records
     }
 
     /// Returns true if senders without a key may choose their visitor ids.

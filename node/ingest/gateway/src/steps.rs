@@ -10,6 +10,7 @@ pub(crate) mod extras;
 pub(crate) mod identity;
 pub(crate) mod limits;
 pub(crate) mod origin;
+pub(crate) mod sales;
 pub(crate) mod site;
 pub(crate) mod stored_drops;
 pub(crate) mod url_privacy;

@@ -83,7 +83,7 @@ pub struct NewAlert {
     /// Filters as in reports.
     #[serde(default)]
     pub filters: Vec<StatsFilter>,
-    /// The currency of a revenue metric. The default is the one with the largest total.
+    /// The currency of a revenue metric. The default is the reporting currency, or else the one with the largest total.
     pub currency: Option<String>,
     /// The bucket size. The default is `day`.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -73,6 +73,12 @@ pub struct PlausibleEventBody {
     /// The Core Web Vitals of the page.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub vitals: Option<PageSpeedInput>,
+    /// `action`, `passive`, `remote` or `absent`. It takes precedence over `interactive`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub presence: Option<String>,
+    /// The further fields of the order.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order: Option<OrderInput>,
 }
 
 /// The revenue of an event.
@@ -109,6 +115,35 @@ pub struct ItemInput {
     /// The number of units, from 1 to 1,000,000. The default is 1.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub quantity: Option<u32>,
+}
+
+/// The further fields of an order. Amounts are numbers or decimal strings in the order's currency.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct OrderInput {
+    /// `placed`, `refunded` or `cancelled`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status: Option<String>,
+    /// The discount code, up to 256 bytes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub coupon: Option<String>,
+    /// The sum of the discounts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub discount: Option<Value>,
+    /// The tax.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tax: Option<Value>,
+    /// The price of shipping.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shipping: Option<Value>,
+    /// The sum of all refunds so far.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub refunded: Option<Value>,
+    /// Up to four ids under which other senders know the order. They require a write key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub other_ids: Option<Vec<String>>,
+    /// The time at which the order had these values, in the format of `time`. The default is the event's time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub updated_at: Option<Value>,
 }
 
 /// Core Web Vitals. Send each measurement once.
@@ -211,6 +246,12 @@ pub struct EventInput {
     /// The Core Web Vitals of the page.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub vitals: Option<PageSpeedInput>,
+    /// `action`, `passive`, `remote` or `absent`. It takes precedence over `interactive`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub presence: Option<String>,
+    /// The further fields of the order.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order: Option<OrderInput>,
 }
 
 /// The outcome of a batch. Each event is accepted, duplicate, pending or dropped.

@@ -233,6 +233,27 @@ pub struct EventLine {
     /// Whether the visitor's hash was derived from the order id.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub anonymous: bool,
+    /// `action`, `passive`, `remote` or `absent`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub presence: String,
+    /// The further fields of the order as JSON text, with amounts in millionths.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub order_details: String,
+    /// The name that the sender gave a shop event, if `name` is a standard name instead.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub sent_name: String,
+    /// In an export, the name under which reports count the event. Refunds, updates and `identify` have none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub counted_name: String,
+    /// In an export, the visitor that reports count. An event outside a visit has none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub counted_visitor: String,
+    /// In an export, the revenue that reports count, as a decimal number. Only one copy of an order has it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub counted_revenue: String,
+    /// The currency of `counted_revenue`, which is the reporting currency if there is a rate.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub counted_currency: String,
 }
 
 /// The revenue of a stored event.

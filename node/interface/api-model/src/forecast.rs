@@ -41,7 +41,7 @@ pub struct ForecastRequestBody {
     /// Filters as in reports.
     #[serde(default)]
     pub filters: Vec<StatsFilter>,
-    /// The currency of a revenue metric. The default is the one with the largest total.
+    /// The currency of a revenue metric. The default is the reporting currency, or else the one with the largest total.
     pub currency: Option<String>,
     /// The number of buckets to forecast: 7 days or 24 hours by default, 35 days or 168 hours at most.
     pub horizon: Option<u32>,
@@ -60,6 +60,9 @@ pub struct ForecastDocument {
     pub interval: BucketInterval,
     /// The currency of a revenue metric.
     pub currency: Option<String>,
+    /// The currencies whose amounts are left out, because they could not be converted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_currencies: Vec<String>,
     /// The share of values that a band is meant to contain: 0.95.
     pub level: f64,
     /// Whether the underlying report was fresh.

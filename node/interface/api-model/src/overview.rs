@@ -92,4 +92,7 @@ pub struct SetupCheckDocument {
     pub counted: u64,
     /// The events that any node ignored within the last hour, latest first.
     pub ignored: Vec<IgnoredEventsDocument>,
+    /// A visitor or user id that very many devices have sent to this node within a day. It is probably a placeholder, and makes them one person.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared_id: Option<String>,
 }

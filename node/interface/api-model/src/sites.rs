@@ -40,6 +40,9 @@ pub struct SiteDocument {
     /// Whether `archive_days` spares the visits in reports, because it was set before feature level 7.
     #[serde(default)]
     pub keep_visits: bool,
+    /// Whether reports can include events that were counted before feature level 9. Reprocessing applies the current definitions to them.
+    #[serde(default)]
+    pub has_older_definitions: bool,
     /// Whether parts of page URLs that look like secrets or email addresses are masked.
     #[serde(default)]
     pub mask_urls: bool,
@@ -70,6 +73,9 @@ pub struct SiteDocument {
     /// Whether events may set `visitor` without a write key.
     #[serde(default)]
     pub client_ids: bool,
+    /// Whether revenue, orders and refunds count only if they come with a write key.
+    #[serde(default)]
+    pub sales_need_key: bool,
     /// The ISO 4217 code of the reporting currency, or an empty string.
     #[serde(default)]
     pub currency: String,
@@ -196,6 +202,9 @@ pub struct SitePatch {
     /// Lets events set `visitor` without a write key, as apps and the tracker's cookie mode do.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_ids: Option<bool>,
+    /// Counts revenue, orders and refunds only if they come with a write key. A browser's copy of an order still supplies its visit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sales_need_key: Option<bool>,
     /// The ISO 4217 code of the currency in which all sales, including past ones, are reported. An empty string turns
     /// conversion off.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -81,7 +81,7 @@ struct AlertArguments {
     interval: BucketInterval,
     #[command(flatten)]
     filters: Filters,
-    /// The currency of a revenue metric. Defaults to the currency with the largest total.
+    /// The currency of a revenue metric. Defaults to the reporting currency, or else the one with the largest total.
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
     /// The minimum deviation from the expected value that triggers the alert.

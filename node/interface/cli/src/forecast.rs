@@ -33,7 +33,7 @@ pub struct ForecastArguments {
     /// The number of intervals to forecast. Defaults to 7 days or 24 hours.
     #[arg(long, value_name = "N")]
     horizon: Option<u32>,
-    /// The currency of a revenue metric. Defaults to the currency with the largest total.
+    /// The currency of a revenue metric. Defaults to the reporting currency, or else the one with the largest total.
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
     #[command(flatten)]

@@ -78,6 +78,9 @@ pub(super) struct SiteSettings {
     /// Accept visitor ids from senders without a write key, such as apps and the tracker's cookie mode.
     #[arg(long, value_name = "true|false")]
     client_ids: Option<bool>,
+    /// Count revenue, orders and refunds only if they come with a write key.
+    #[arg(long, value_name = "true|false")]
+    sales_need_key: Option<bool>,
     /// The currency in which sales are reported, such as EUR; "" turns conversion off.
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
@@ -117,6 +120,7 @@ impl From<SiteSettings> for SitePatch {
             embed_origins: flags.embed_origins.map(|names| names.0),
             public: flags.public,
             client_ids: flags.client_ids,
+            sales_need_key: flags.sales_need_key,
             currency: flags.currency,
         }
     }

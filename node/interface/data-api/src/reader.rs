@@ -156,7 +156,7 @@ impl Findings {
         });
         let message = format!(
             "cannot convert revenue in {found} to {target}; filter by the dimension currencyCode, or set the \
-             site's reporting currency, load exchange rates and request purchaseRevenue"
+             site's reporting currency and load exchange rates"
         );
         Err(DataApiError::new(Code::FailedPrecondition, message))
     }

@@ -43,6 +43,19 @@ test("a product view in a renamed layer has its item and is not interactive", as
   assert.equal(body.i, false);
 });
 
+test("only a purchase sends its coupon, tax and shipping", async () => {
+  const details = { coupon: "WELCOME", tax: "1.90", shipping: 0 };
+  const page = await openShop([
+    purchase(details),
+    purchase({ coupon: "", tax: null }),
+    command("event", "refund", { ...order, ...details }),
+  ]);
+  assert.deepEqual(
+    page.bodies().map((body) => body.order),
+    [details, undefined, undefined],
+  );
+});
+
 test("another listener receives every message unchanged, even an unreadable one", async () => {
   const received = [];
   const page = await openShop(Object.assign([], { push: (message) => received.push(message) && "result" }));

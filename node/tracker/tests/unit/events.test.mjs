@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { open } from "./browser.mjs";
+import { load, open } from "./browser.mjs";
 
 test("a custom event carries props, revenue and interactivity", async () => {
   const page = open("https://example.com/checkout");
@@ -121,5 +121,18 @@ test("with options or without an argument, identify is a custom event", () => {
   assert.deepEqual(
     page.bodies("identify").map((body) => body.p),
     [{ form: "a" }, undefined],
+  );
+});
+
+test("an event states its presence and the fields of its order only if the page does", async () => {
+  const page = await load({ manual: "" });
+  page.window.ringtail("purchase", { order_id: "1", order: { coupon: "WELCOME" }, presence: "remote" });
+  page.window.ringtail("view_item");
+  assert.deepEqual(
+    page.bodies().map(({ order, presence, i }) => [order, presence, i]),
+    [
+      [{ coupon: "WELCOME" }, "remote", undefined],
+      [undefined, undefined, undefined],
+    ],
   );
 });

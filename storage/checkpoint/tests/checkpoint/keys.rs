@@ -74,6 +74,9 @@ fn any_key() -> impl Strategy<Value = GroupKey> {
         hour().prop_map(SiteRow::Sales),
         any::<u64>().prop_map(SiteRow::Order),
         any::<u64>().prop_map(SiteRow::Person),
+        any::<u64>().prop_map(SiteRow::Visitor),
+        hour().prop_map(SiteRow::ExpiredSales),
+        (hour(), any::<u64>()).prop_map(|(hour, index)| SiteRow::TimedIds(hour, LogIndex(index))),
         (hour(), any::<u64>()).prop_map(|(date, number)| SiteRow::ImportedTotals(date, number)),
     ];
     prop_oneof![

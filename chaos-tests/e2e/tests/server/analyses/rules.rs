@@ -19,7 +19,7 @@ const ARRIVALS: [[&str; 3]; 8] = [
 
 /// Returns the rules for the source and the channel of a visitor's visit. The latter must name `expected`.
 async fn explain(node: &TestNode, visitor: usize, expected: &str) -> String {
-    let list = analyze(node, "visits", json!({"visitor": visitor.to_string()})).await;
+    let list = analyze(node, "visits", json!({"visitor": format!("v{visitor}")})).await;
     let [source, channel] =
         ["source_rule", "channel_rule"].map(|field| list["visits"][0][field].as_str().unwrap());
     assert!(channel.contains(expected), "{expected}: {list}");
@@ -30,7 +30,12 @@ async fn explain(node: &TestNode, visitor: usize, expected: &str) -> String {
 async fn visits_name_the_built_in_rules_and_the_rules_of_the_site() {
     let arrivals = ARRIVALS.iter().enumerate();
     let events = arrivals.clone().map(|(visitor, [link, referrer, ..])| {
-        event(&visitor.to_string(), 1, link, json!({"referrer": referrer}))
+        event(
+            &format!("v{visitor}"),
+            1,
+            link,
+            json!({"referrer": referrer}),
+        )
     });
     let node = node_with(Host::InProcess, &events.collect::<Vec<_>>()).await;
     let mut explanations = Vec::new();

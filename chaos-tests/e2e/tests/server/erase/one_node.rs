@@ -187,3 +187,41 @@ async fn invalid_erasure_is_rejected_with_a_reason() {
     assert_command_fails(&node, &["erase", "status", "7"], "no erasure");
     assert_command_fails(&node, &["site", "delete", "--site", SITE], "--yes");
 }
+
+#[tokio::test]
+async fn an_erasure_takes_all_copies_of_an_order_and_spares_the_other_user_of_a_device() {
+    let (node, token) = start(Host::InProcess).await;
+    add_site(&node, SITE).await;
+    let ago = |minutes: i64| jiff::Timestamp::now().as_second() - minutes * 60;
+    let events = json!([
+        {"name": "identify", "visitor": "tablet", "user_id": JANE, "time": ago(50)},
+        {"name": "purchase", "visitor": "tablet", "order_id": "order-of-jane", "time": ago(49)},
+        {"name": "purchase", "order_id": "order-of-jane", "props": {"customer": "K-20417"}, "time": ago(48)},
+        {"name": "purchase", "visitor": "jane@mail.test", "order_id": "#order-of-jane", "time": ago(47)},
+        {"name": "Order Shipped", "order_id": "#order-of-jane", "time": ago(9)},
+        {"name": "identify", "visitor": "tablet", "user_id": "bob", "time": ago(3)},
+        {"name": "purchase", "visitor": "tablet", "order_id": "order-of-bob", "time": ago(2)},
+    ]);
+    node.admin(
+        Method::POST,
+        "/api/v1/events",
+        json!({"site": SITE, "events": events}),
+    )
+    .await;
+    let started = cli(
+        &node,
+        &["erase", "--site", SITE, "--user", JANE, "--detach"],
+    );
+    wait_for_state(&node, &token, started["id"].as_str().unwrap(), &["done"]).await;
+    let query = json!({"site_id": SITE, "date_range": "all", "metrics": ["events", "orders"]});
+    assert_eq!(node.metrics(query).await, json!([1, 1]));
+    let export = String::from_utf8(
+        node.cli(&["export", "--site", SITE, "--range", "all"])
+            .stdout,
+    )
+    .unwrap();
+    assert!(
+        export.contains("order-of-bob") && !export.contains("order-of-jane"),
+        "{export}"
+    );
+}

@@ -36,14 +36,14 @@ impl Inbox {
 
 /// An HTTP server that records each request body, adding the request's `path` and the response status (`answered`).
 /// For the path `/signed`, it also adds the `raw` body and the `headers`. A 429 has `Retry-After`.
-pub(super) struct WebhookServer {
+pub(crate) struct WebhookServer {
     pub(super) port: u16,
-    pub(super) inbox: Inbox,
+    pub(crate) inbox: Inbox,
     status: Arc<AtomicU16>,
 }
 
 impl WebhookServer {
-    pub(super) async fn start(status: u16) -> Self {
+    pub(crate) async fn start(status: u16) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (port, status) = (
             listener.local_addr().unwrap().port(),
@@ -76,7 +76,7 @@ impl WebhookServer {
         }
     }
 
-    pub(super) fn url(&self) -> String {
+    pub(crate) fn url(&self) -> String {
         format!("http://127.0.0.1:{}/hook", self.port)
     }
 

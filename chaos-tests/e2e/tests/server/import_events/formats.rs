@@ -134,13 +134,13 @@ pub(super) async fn orders_count_once_however_they_are_saved(site: ImportSite<'_
     let receipt = site.import("orders.csv", shopify);
     assert_eq!(
         (counts(&receipt), &receipt["ignored_columns"]),
-        ([3, 0], &json!(["Notes"]))
+        ([2, 0], &json!(["Notes"]))
     );
     let saved = b"Orders\r\n\r\nOrder No.;Date;Product;Price;UTM Source\r\n#2;08.03.2024 10:00;Caf\xe9;10,50\r\n#3;09.03.2024;Caf\xe9;1.000;news";
-    assert_eq!(counts(&site.import("saved.csv", saved)), [1, 1]);
+    assert_eq!(counts(&site.import("saved.csv", saved)), [2, 0]);
     assert_eq!(
-        site.report("visitors orders net_revenue", "").await,
-        ["2 3 2050.5"]
+        site.report("visitors buyers orders net_revenue", "").await,
+        ["0 2 3 2050.5"]
     );
     assert_eq!(
         site.report("item_quantity", "item:name").await,

@@ -28,9 +28,13 @@ type Report = (&'static str, &'static [&'static str], &'static str);
 const TRAFFIC: Report = (
     "counted",
     &["users", "visitors", "events", "total_revenue", "lcp_p75"],
-    "count(DISTINCT person), count(DISTINCT device), count(*), total(own_amount, own_currency), quantile_disc(lcp, 0.75)",
+    "count(DISTINCT person), count(DISTINCT device) FILTER (is_attended), count(*), total(own_amount, currency), quantile_disc(lcp, 0.75)",
 );
-const VISITS: Report = ("counted", &["visits"], "count(DISTINCT (device, visit))");
+const VISITS: Report = (
+    "counted",
+    &["visits"],
+    "count(DISTINCT (device, visit)) FILTER (is_attended)",
+);
 const SALES: Report = (
     "sales",
     &[

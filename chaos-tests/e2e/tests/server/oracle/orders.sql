@@ -25,28 +25,29 @@ CREATE TABLE numbered AS
 SELECT *, count(*) FILTER (gap > 1800000) OVER (PARTITION BY device ORDER BY time) AS visit
 FROM (SELECT *, time - lag(time) OVER (PARTITION BY device ORDER BY time) AS gap FROM placed);
 
+-- The orders of a server make no visit by themselves. They have the history of the person's latest visit.
 CREATE TABLE visits AS
-SELECT device, visit, person, origin AS "visit:source",
-    if(is_lasting, (row_number() OVER history)::TEXT, '(unknown)') AS "visit:number",
-    if(is_lasting, if(row_number() OVER history = 1, 'new', 'returning'), '(unknown)') AS "visit:visitor_type",
-    if(is_lasting, first_value(origin) OVER history, '(unknown)') AS "visit:first_source"
+SELECT device, visit, is_attended, if(is_attended, person, NULL) AS person, origin AS "visit:source",
+    if(number > 0, number::TEXT, '(unknown)') AS "visit:number",
+    if(number > 0, if(number = 1, 'new', 'returning'), '(unknown)') AS "visit:visitor_type",
+    if(number > 0, first_origin, '(unknown)') AS "visit:first_source"
 FROM (
-    SELECT device, visit, coalesce(linked_user, device) AS person, min(time) AS began,
-        bool_or(coalesce(visitor, user_id) NOT NULL) AS is_lasting,
-        arg_min(coalesce(nullif(regexp_extract(url, 'utm_source=(.*)', 1), ''), 'Direct / None'), time) AS origin
-    FROM numbered LEFT JOIN links USING (device) GROUP BY ALL
-) WINDOW history AS (PARTITION BY person ORDER BY began);
+    SELECT *, count(*) FILTER (is_attended) OVER history AS number, arg_min(origin, began) FILTER (is_attended) OVER history AS first_origin
+    FROM (
+        SELECT device, visit, coalesce(linked_user, device) AS person, min(time) AS began, bool_or(user_agent NOT NULL) AS is_attended,
+            arg_min(coalesce(nullif(regexp_extract(url, 'utm_source=(.*)', 1), ''), 'Direct / None'), time) AS origin
+        FROM numbered LEFT JOIN links USING (device) GROUP BY ALL)
+    WINDOW history AS (PARTITION BY person ORDER BY began));
 
 CREATE TABLE counted AS
 SELECT *, day_of(time) AS "time:day", if(is_repeat, 'repeated_order', name) AS "event:name",
     coalesce(title, '(none)') AS "event:title", coalesce(search_term, '(none)') AS "event:search_term",
-    if(is_repeat, NULL, revenue.amount) AS own_amount, revenue.currency AS own_currency, vitals.lcp AS lcp
+    coalesce(revenue.rate, 1) AS rate, if(revenue.rate IS NULL, revenue.currency, 'EUR') AS currency,
+    if(is_repeat, NULL, revenue.amount * rate) AS own_amount, vitals.lcp AS lcp
 FROM numbered JOIN visits USING (device, visit);
 
 CREATE TABLE orders AS
-SELECT * REPLACE (day_of(order_time) AS "time:day"),
-    coalesce(revenue.rate, 1) AS rate, if(revenue.rate IS NULL, revenue.currency, 'EUR') AS currency
-FROM counted WHERE "event:name" = 'purchase';
+SELECT * REPLACE (day_of(order_time) AS "time:day") FROM counted WHERE "event:name" = 'purchase';
 
 CREATE TABLE sales AS
 SELECT *, revenue.amount * rate AS paid, NULL::DOUBLE AS refunded FROM orders

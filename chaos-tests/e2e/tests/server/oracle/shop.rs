@@ -190,7 +190,6 @@ pub(super) fn events(site: &str, end_ms: i64, random: &mut ChaCha8Rng) -> Vec<Ge
     for number in 0..VISITORS {
         let mut visitor = Visitor::new(site, number, random);
         for _ in 0..random.random_range(1..5) {
-            // Stay within 72 hours, because older events are dropped as too late.
             let hours = random.random_range(1..70);
             let near_an_hour = random.random_range(-90_000..90_000);
             let start_ms = end_ms - hours * HOUR_MS

@@ -48,6 +48,8 @@ WINDOW in_order AS (PARTITION BY site, visitor ORDER BY begin_ms, time_ms, event
 CREATE TABLE part AS
 SELECT
     row_number() OVER () AS part, event, site, visitor, run, name, page, is_engagement, interactive,
+    NOT is_engagement AND (name = 'pageview' OR source <> 'Direct / None') AS knows_source,
+    NOT is_engagement AND (name = 'pageview' OR country <> '(not set)') AS knows_place,
     least(time_ms, end_ms - 1) AS time_ms,
     if(is_engagement, least(time_ms, end_ms) - greatest(begin_ms, end_ms - 3_600_000), 0) AS engaged_ms,
     if(time_ms < end_ms, scroll_depth, NULL) AS scroll_depth,
@@ -70,6 +72,8 @@ SELECT
     row_number() OVER () AS visit, site, visitor, run, leg,
     min(time_ms) FILTER (NOT is_engagement) AS first_ms,
     arg_min(event, time_ms) FILTER (NOT is_engagement) AS first_event,
+    coalesce(arg_min(event, time_ms) FILTER (knows_source), first_event) AS source_event,
+    coalesce(arg_min(event, time_ms) FILTER (knows_place), first_event) AS place_event,
     arg_min(event, time_ms) FILTER (name = 'pageview') AS entry_event,
     arg_max(event, time_ms) FILTER (name = 'pageview') AS exit_event,
     max(time_ms) - first_ms AS duration_ms,
@@ -85,12 +89,16 @@ SELECT
     part.part, visit.*, part.time_ms, part.is_engagement, raw_event.name, raw_event.page, raw_event.hostname, raw_event.props, raw_event.amount,
     raw_event.currency, coalesce(goals, []) AS goals,
     entry.page AS entry_page, entry.hostname AS entry_hostname, exit.page AS exit_page, exit.hostname AS exit_hostname,
-    first.* EXCLUDE (event, site, offset_ms, time_ms, visitor, name, interactive, is_engagement, engaged_ms, scroll_depth,
-                     props, amount, currency, page, hostname)
+    first.browser, first.browser_version, first.os, first.os_version, first.device, first.screen, first.language,
+    arrival.referrer, arrival.source, arrival.channel,
+    arrival.utm_source, arrival.utm_medium, arrival.utm_campaign, arrival.utm_content, arrival.utm_term,
+    place.country, place.country_name, place.region, place.city
 FROM part
 JOIN visit USING (site, visitor, run, leg)
 JOIN raw_event USING (event)
 JOIN raw_event AS first ON first.event = first_event
+JOIN raw_event AS arrival ON arrival.event = source_event
+JOIN raw_event AS place ON place.event = place_event
 LEFT JOIN raw_event AS entry ON entry.event = entry_event
 LEFT JOIN raw_event AS exit ON exit.event = exit_event
 LEFT JOIN goals_met ON goals_met.event = part.event;

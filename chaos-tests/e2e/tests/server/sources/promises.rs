@@ -110,7 +110,11 @@ async fn an_acknowledged_event_survives_a_crash_and_its_retry_counts_once() {
 #[tokio::test]
 async fn the_setup_check_lists_events_that_are_too_late_or_over_the_quota() {
     let node = node_with_sources(Host::InProcess).await;
-    send_all(&node, Timestamp::now() - SignedDuration::from_hours(73)).await;
+    send_all(
+        &node,
+        Timestamp::now() - SignedDuration::from_hours(31 * 24),
+    )
+    .await;
     wait_until(async || ignored(&node, "too_late").await == VENDORS.len() as u64).await;
 
     let quota = json!({"events_per_month": 1});

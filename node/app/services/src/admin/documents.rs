@@ -1,6 +1,7 @@
 //! Builds the API documents of sites, teams, goals and keys.
 
 use ringtail_accounts::{Directory, MemberTarget, Team};
+use ringtail_analytics::RuleSet;
 use ringtail_api_model::{GoalDocument, KeyDocument, SiteDocument, TeamDocument, TextId};
 use ringtail_metadata::{Domain, GoalCondition, Key, MetadataView, Scope, Site, SiteGoal, Stored};
 
@@ -33,6 +34,8 @@ pub(super) fn describe_site(view: &MetadataView, caller: &ApiCaller, site: &Site
         keep_source: site.keeps_source,
         archive_days: view.archive_days(site.id).unwrap_or_default(),
         keep_visits: view.keeps_visits(site.id),
+        has_older_definitions: view.upgraded_to_level_9(site.id).is_some()
+            && !is_reprocessed_at_level_9(view, site),
         mask_urls: site.config.mask_urls,
         excluded_paths: site.config.excluded_paths.clone(),
         ignored_referrers: site.config.ignored_referrers.clone(),
@@ -50,12 +53,19 @@ pub(super) fn describe_site(view: &MetadataView, caller: &ApiCaller, site: &Site
         public: site.config.public,
         embed_origins: site.config.embed_origins.clone(),
         client_ids: site.config.client_ids,
+        sales_need_key: site.config.sales_need_key,
         currency: site.config.currency.clone(),
         role: caller
             .account()
             .and_then(|account| account.role(MemberTarget::Site(site.id))),
         team: team.map(|team| describe_team(&directory, caller, team)),
     }
+}
+
+fn is_reprocessed_at_level_9(view: &MetadataView, site: &Site) -> bool {
+    view.generation_set(site.id).is_some_and(|set| {
+        RuleSet::decode_or_default(&set.serving.rules).is_ok_and(|rules| rules.is_of_level_9)
+    })
 }
 
 pub(crate) fn describe_team(

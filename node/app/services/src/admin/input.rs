@@ -37,8 +37,9 @@ pub(super) fn config_patch(change: &SitePatch) -> Map<String, Value> {
     };
     let host = |entry: &str| Domain::normalise(host_of(entry)).into_owned();
     let currency = |code: &str| Value::String(code.trim().to_ascii_uppercase());
-    let settings: [(&str, Option<Value>); 11] = [
+    let settings: [(&str, Option<Value>); 12] = [
         ("client_ids", change.client_ids.map(Value::Bool)),
+        ("sales_need_key", change.sales_need_key.map(Value::Bool)),
         ("currency", change.currency.as_deref().map(currency)),
         ("mask_urls", change.mask_urls.map(Value::Bool)),
         ("public", change.public.map(Value::Bool)),

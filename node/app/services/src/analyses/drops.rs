@@ -86,6 +86,7 @@ fn describe(reason: DropReason, count: u64, coverage: &str) -> LeftOutCount {
         DropReason::ExcludedHost => "The site excludes their host",
         DropReason::UpgradePending => "A node was too old to count them",
         DropReason::WrongSecret => "Their secret was not accepted",
+        DropReason::KeyRequired => "The site accepts sales only with a key",
     };
     LeftOutCount {
         reason: reason.name().to_owned(),

@@ -12,18 +12,29 @@ use ringtail_proto::{Generation, HourStart, SiteId, UnixMillis, subject_hash};
 pub fn exclusions(erasure: &Erasure) -> Vec<Exclusion> {
     let until = Some(erasure.until);
     let exclusion = |subject| Exclusion { subject, until };
+    let devices = erasure.shared_devices.iter().map(|span| Exclusion {
+        subject: ExclusionSubject::SharedDevice {
+            visitor: span.visitor,
+            from: span.from,
+        },
+        until: Some(span.until.min(erasure.until)),
+    });
     match &erasure.subject {
         ErasureSubject::Visitor(visitors) => {
-            let visitors = visitors.iter().copied();
+            let visitors = visitors.iter().chain(&erasure.visitors).copied();
             visitors
                 .map(ExclusionSubject::Visitor)
                 .map(exclusion)
+                .chain(devices)
                 .collect()
         }
-        ErasureSubject::User(id) => vec![exclusion(ExclusionSubject::User {
-            id: *id,
-            visitors: erasure.visitors.clone(),
-        })],
+        ErasureSubject::User(id) => {
+            let user = exclusion(ExclusionSubject::User {
+                id: *id,
+                visitors: erasure.visitors.clone(),
+            });
+            std::iter::once(user).chain(devices).collect()
+        }
         ErasureSubject::Site => Vec::new(),
         ErasureSubject::Imports(sources) => {
             let subjects = sources.iter().copied().map(ExclusionSubject::Import);
@@ -107,7 +118,9 @@ pub(crate) fn index_keys(site: SiteId, exclusions: &[Exclusion]) -> Vec<IndexKey
     let mut keys = Vec::new();
     for exclusion in exclusions {
         match &exclusion.subject {
-            ExclusionSubject::Visitor(visitor) => keys.push(IndexKey::visitor(site, *visitor)),
+            ExclusionSubject::Visitor(visitor) | ExclusionSubject::SharedDevice { visitor, .. } => {
+                keys.push(IndexKey::visitor(site, *visitor))
+            }
             ExclusionSubject::Import(_) => {}
             ExclusionSubject::User { id, visitors } => {
                 keys.push(IndexKey::user(site, *id));

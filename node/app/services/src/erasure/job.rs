@@ -7,7 +7,9 @@
 mod coordinator;
 mod identity;
 mod in_place;
+mod order_copies;
 mod purge;
+mod shared_devices;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -16,7 +18,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use ringtail_analytics::RuleSetError;
+use ringtail_analytics::{RuleSetError, StateError};
 use ringtail_archive::ArchiveError;
 use ringtail_checkpoint::{CheckpointStore, StoreError};
 use ringtail_history::HistoryError;
@@ -142,6 +144,8 @@ pub(crate) enum ErasureError {
     Raft(#[from] RaftError),
     #[error(transparent)]
     Store(#[from] StoreError),
+    #[error(transparent)]
+    State(#[from] StateError),
     #[error(transparent)]
     Route(#[from] RouteError),
     #[error("the site's visits or its leader changed while the erasure was prepared")]

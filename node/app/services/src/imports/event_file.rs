@@ -118,6 +118,7 @@ impl ImportService {
             },
             currency: currency.transpose()?,
             site_currency: rules.config().reporting_currency(),
+            has_order_records: rules.has_order_records(),
         };
         let importer = self.gateway.event_file_importer(
             rules,

@@ -61,6 +61,7 @@ pub(super) fn encode_rules(
         metadata_view.check_feature(Feature::KeptSources)?;
     }
     rules.is_of_level_5 = metadata_view.has_feature(Feature::EventLists);
+    rules.is_of_level_9 = metadata_view.has_feature(Feature::OrderRecords);
     rules.encode().map_err(ApiError::invalid)
 }
 
@@ -114,13 +115,14 @@ fn zone_rule(name: String) -> Result<ZoneRule, ApiError> {
     Ok(ZoneRule { name, transitions })
 }
 
-/// Returns the serving rules for a new generation, upgraded to store all events individually if all nodes support that.
+/// Returns the serving rules for a new generation, with the newest definitions that all nodes support.
 fn upgraded_rules(serving: &[u8], metadata_view: &MetadataView) -> Result<Vec<u8>, RuleSetError> {
     if !metadata_view.has_feature(Feature::EventLists) {
         return Ok(serving.to_vec());
     }
     let mut rules = RuleSet::decode_or_default(serving)?;
     rules.is_of_level_5 = true;
+    rules.is_of_level_9 = metadata_view.has_feature(Feature::OrderRecords);
     rules.encode()
 }
 

@@ -10,7 +10,7 @@ use ringtail_metadata::MetadataView;
 use ringtail_proto::{DropReason, GroupId, SiteId, Verdict, wire::v1};
 use tokio::time::Instant;
 
-use super::{SubscriptionService, event};
+use super::{SubscriptionService, counted::EventCounter, event};
 
 /// The maximum number of events in a batch.
 const BATCH_EVENTS_MAX: usize = 500;
@@ -27,6 +27,8 @@ pub(super) struct StreamRequest {
     pub(super) site: Option<SiteId>,
     /// Whether events that were not counted are included.
     pub(super) includes_uncounted: bool,
+    /// Whether each event also shows how reports count it.
+    pub(super) shows_counting: bool,
 }
 
 /// Consecutive events of one group, in log order.
@@ -51,6 +53,7 @@ impl SubscriptionBatch {
 pub(super) struct SubscriptionReader {
     metadata_view: Arc<MetadataView>,
     stream: EventStream,
+    counter: Option<EventCounter>,
     includes_uncounted: bool,
     /// The position up to which events are in returned batches or in the current one.
     position: EventPosition,
@@ -64,6 +67,7 @@ pub(super) struct SubscriptionReader {
 #[derive(Default)]
 struct BatchBuilder {
     events: Vec<v1::SubscribedEvent>,
+    facts: Vec<event::StoredFacts>,
     bytes: usize,
 }
 
@@ -72,7 +76,8 @@ impl BatchBuilder {
         self.events.len() >= BATCH_EVENTS_MAX || self.bytes >= BATCH_BYTES_MAX
     }
 
-    fn add(&mut self, event: v1::SubscribedEvent) {
+    fn add(&mut self, (event, facts): (v1::SubscribedEvent, event::StoredFacts)) {
+        self.facts.push(facts);
         self.bytes += event.encoded_len();
         self.events.push(event);
     }
@@ -105,6 +110,10 @@ impl SubscriptionReader {
             metadata_view: Arc::clone(&subscriptions.metadata_view),
             stream: EventStream::new(source, request.group, request.site, after),
             includes_uncounted: request.includes_uncounted,
+            counter: request
+                .site
+                .filter(|_| request.shows_counting)
+                .map(|site| EventCounter::new(subscriptions, site)),
             position: after,
             slice: None,
             initial_end: initial_end.filter(|initial_end| *initial_end > after),
@@ -152,6 +161,9 @@ impl SubscriptionReader {
             if Instant::now() >= deadline {
                 break;
             }
+        }
+        if let Some(counter) = self.counter.as_mut().filter(|_| !batch.events.is_empty()) {
+            batch.events = counter.annotate(batch.events, batch.facts).await?;
         }
         Ok(SubscriptionBatch {
             events: batch.events,

@@ -5,24 +5,34 @@ use jiff::{Timestamp, tz::TimeZone};
 use ringtail_history::StreamSlice;
 use ringtail_metadata::Site;
 use ringtail_proto::{
-    EventExtras, EventFlags, EventItem, Verdict,
+    CurrencyCode, EventExtras, EventFlags, EventId, EventItem, EventRate, EventRole, Presence,
+    PresenceEvidence, Verdict,
     stored::{Acquisition, Client, EventBatch, Place, Revenue, StoredEvent},
     wire::v1,
 };
 
 use crate::decimal::format_decimal;
 
-const AMOUNT_DECIMALS: u32 = 6;
+pub(super) const AMOUNT_DECIMALS: u32 = 6;
 const RATE_DECIMALS: u32 = 9;
 /// How far an event's time may be ahead of its receipt. Beyond that, the receipt time is used, as in reports.
 const AHEAD_MS_MAX: i64 = 60_000;
 
-/// Converts the event at `offset` in a slice, or returns `None` if there is none. A deleted site is `None`.
+/// The values of an event that decide how it counts, and that subscribers receive only as text or not at all.
+pub(super) struct StoredFacts {
+    pub(super) id: EventId,
+    pub(super) flags: EventFlags,
+    /// The revenue in millionths.
+    pub(super) amount: Option<(CurrencyCode, i128)>,
+    pub(super) rate: Option<EventRate>,
+}
+
+/// Converts the event at `offset` in a slice, and returns it with its stored values. A deleted site is `None`.
 pub(super) fn to_subscribed_event(
     site: Option<&Site>,
     slice: &StreamSlice,
     offset: usize,
-) -> Option<v1::SubscribedEvent> {
+) -> Option<(v1::SubscribedEvent, StoredFacts)> {
     let batch = &*slice.batch;
     let event = slice.events()?.events.get(offset)?;
     let (verdict, drop_reason) = verdict_names(*slice.codes.get(offset)?);
@@ -66,7 +76,17 @@ pub(super) fn to_subscribed_event(
     if let Some(acquisition) = acquisition {
         subscribed = with_acquisition(subscribed, acquisition);
     }
-    if let Some(extras) = extras(batch, event) {
+    let extras = extras(batch, event);
+    let facts = StoredFacts {
+        id: event.id(),
+        flags,
+        amount: event
+            .revenue
+            .as_ref()
+            .and_then(|it| Some((CurrencyCode::parse(&it.currency)?, it.amount_micros.into()))),
+        rate: extras.as_ref().and_then(|extras| extras.rate.clone()),
+    };
+    if let Some(extras) = extras {
         subscribed = with_extras(subscribed, extras);
     }
     // An import needs the previous hash to continue a visit. At other times it would only link a visitor across days.
@@ -79,7 +99,32 @@ pub(super) fn to_subscribed_event(
     {
         subscribed.visitor_previous = Some(event.visitor_previous);
     }
-    Some(subscribed)
+    classify(&mut subscribed, flags);
+    Some((subscribed, facts))
+}
+
+/// Sets the presence of an event under some flags, and returns its role.
+pub(super) fn classify(event: &mut v1::SubscribedEvent, flags: EventFlags) -> EventRole {
+    let name = event.name.as_bytes();
+    let has_id = |id: &str| flags.is_level_7() && !id.is_empty();
+    let role = EventRole::of(
+        name,
+        flags,
+        has_id(&event.order_id),
+        event.revenue.is_some(),
+        has_id(&event.user_id),
+    );
+
+    let presence = Presence::of(PresenceEvidence {
+        name,
+        flags,
+        role,
+        has_page: !event.page.is_empty(),
+        has_device: !(event.browser.is_empty() && event.os.is_empty()),
+        is_anonymous: event.anonymous,
+    });
+    presence.name().clone_into(&mut event.presence);
+    role
 }
 
 /// Returns `true` if reports count events with this verdict code.
@@ -174,6 +219,8 @@ fn with_extras(mut event: v1::SubscribedEvent, extras: EventExtras) -> v1::Subsc
         vitals: (vitals != v1::Vitals::default()).then_some(vitals),
         trusted: extras.trusted,
         anonymous: extras.anonymous,
+        order_details: extras.order.map(|order| order.encode()).unwrap_or_default(),
+        sent_name: extras.sent_name,
         ..event
     }
 }

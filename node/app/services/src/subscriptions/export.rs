@@ -47,6 +47,7 @@ impl SubscriptionService {
                 site: Some(domain.to_owned()),
                 from,
                 includes_uncounted,
+                shows_counting: true,
             };
             self.subscribe(caller, subscription).map(StreamExt::boxed)
         };

@@ -199,6 +199,7 @@ impl GroupFollower {
             site: self.request.site.map_or(0, |site| site.0),
             after: self.after.map(to_wire),
             every_verdict: self.request.includes_uncounted,
+            with_counted: self.request.shows_counting,
         };
         let reply = tokio::select! {
             reply = timeout(PAGE_TIMEOUT, client.follow(request)) => reply,

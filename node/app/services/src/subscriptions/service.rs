@@ -100,6 +100,7 @@ impl Feeds for EventStreamService {
             group: GroupId(request.group),
             site: (request.site != 0).then_some(SiteId(request.site)),
             includes_uncounted: request.every_verdict,
+            shows_counting: request.with_counted,
         };
         let page = match request.after {
             Some(after) => self.page(stream_request, from_wire(after)).await?,

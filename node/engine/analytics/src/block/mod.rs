@@ -11,11 +11,13 @@ mod writer;
 
 pub use hot_blocks::HotBlocks;
 pub use unlisted::UnlistedEvents;
-pub use visit_block::{BlockSegment, BlockValues, ColumnSet, ENGAGEMENT, PAGEVIEW, VisitBlock};
+pub use visit_block::{
+    BlockSegment, BlockValues, ColumnSet, ENGAGEMENT, PAGEVIEW, PASSIVE, VisitBlock,
+};
 
 pub use crate::{
     id_hash::{IdHash, IdHasher, IdMap, IdSet},
-    ledger::{VisitorLink, key_of},
+    ledger::{Sighting, VisitorLink, key_of},
     rows::{
         columns::{PackedColumn, decode_id},
         event_columns::{EventColumn, kind_code},
@@ -23,10 +25,11 @@ pub use crate::{
         texts::TextTable,
     },
     visit::{
+        attendance::{Attendance, absent_id},
         derive::{SegmentTotals, VISIT_HOURS_MAX, visit_totals},
         details::{Detail, Details},
         event_kind::EventKind,
-        extras::item_field,
+        extras::{CAMPAIGN_DIMENSIONS, campaign_field, item_field, parse_rate},
         hit_sum::HitKind,
         views::{EntryExitViews, PageView, page_hash},
     },

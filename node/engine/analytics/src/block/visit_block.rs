@@ -17,13 +17,19 @@ use crate::{
     rows::{
         columns::{PackedColumn, decode_id},
         event_columns::{EventColumn, kind_code},
-        hour_columns::{SHORT_DICTIONARY, read_sums},
+        hour_columns::{SHORT_DICTIONARY, read_provenances, read_sums},
         hour_layout::{HourHeader, HourSection, SegmentColumns},
         packed_values::PackedValues,
         sections::Sections,
         stored_hour::{StoredHour, is_by_column, split_minutes_and_visits},
     },
-    visit::{derive::SegmentTotals, details::Details, event_kind::EventKind, sums::SegmentSums},
+    visit::{
+        attendance::{Attendance, absent_id},
+        derive::SegmentTotals,
+        details::Details,
+        event_kind::EventKind,
+        sums::SegmentSums,
+    },
     zone::HOUR_MS,
 };
 
@@ -83,6 +89,10 @@ pub struct BlockSegment {
     pub acquisition: ValueId,
     /// The start and end positions of the segment's events.
     pub events: (u32, u32),
+    /// Whether a person is present at the segment's events.
+    pub attendance: Attendance,
+    /// Whether an event knows the client, the location and the acquisition.
+    pub knows: [bool; 3],
 }
 
 pub(super) const NO_ORIGIN: u32 = u32::MAX;
@@ -91,6 +101,10 @@ pub(super) const NO_ORIGIN: u32 = u32::MAX;
 pub const PAGEVIEW: u8 = kind_code(EventKind::Pageview);
 /// The kind code of an engagement event.
 pub const ENGAGEMENT: u8 = kind_code(EventKind::Engagement);
+/// The kind code of an event that does not end a bounce.
+pub const PASSIVE: u8 = kind_code(EventKind::Custom {
+    is_interactive: false,
+});
 
 /// The columns that a query needs in addition to the event kinds.
 #[derive(Clone, Copy, Debug, Default)]
@@ -190,7 +204,12 @@ impl VisitBlock {
         let _unpacking = self.unpacking.lock();
         let _unpacking = _unpacking.unwrap_or_else(PoisonError::into_inner);
         if self.segments.get().is_none() {
-            let segments = read_segments(header, &SegmentColumns::read(sections, header)?);
+            let mut segments = read_segments(header, &SegmentColumns::read(sections, header)?);
+            for (number, provenance, knows) in read_provenances(sections)? {
+                if let Some(segment) = segments.get_mut(number as usize) {
+                    (segment.attendance, segment.knows) = (provenance.attendance, knows);
+                }
+            }
             self.segments.get_or_init(|| segments);
         }
         let mut needed = *needed;
@@ -468,6 +487,8 @@ fn read_segments(header: &HourHeader, columns: &SegmentColumns) -> Vec<BlockSegm
             geo: number_of(&columns.geo),
             acquisition: number_of(&columns.acquisition),
             events: (from, events),
+            attendance: Attendance::Present,
+            knows: [since_first.is_some(); 3],
         });
     }
     for (number, visitor) in &columns.attributed_visitors {
@@ -479,6 +500,21 @@ fn read_segments(header: &HourHeader, columns: &SegmentColumns) -> Vec<BlockSegm
 }
 
 impl BlockSegment {
+    /// Returns the visitor to whom the events belong. Unlike [`Self::visitor`], it is the same for absent events and visits.
+    #[must_use]
+    pub const fn owner(&self) -> u64 {
+        match self.attendance {
+            Attendance::Absent => absent_id(self.visitor),
+            Attendance::Present | Attendance::Remote => self.visitor,
+        }
+    }
+
+    /// Returns whether the segment has an event that makes a visit.
+    #[must_use]
+    pub const fn is_attended(&self) -> bool {
+        self.origin != NO_ORIGIN && matches!(self.attendance, Attendance::Present)
+    }
+
     /// Returns whether the run has no segment in another hour.
     #[inline]
     pub const fn has_whole_run(&self) -> bool {

@@ -54,6 +54,10 @@ impl<'a> BlockWriter<'a> {
             geo: origin.map_or(NO_VALUE, |origin| origin.geo),
             acquisition: origin.map_or(NO_VALUE, |origin| origin.acquisition()),
             events: (from, from + segment.list.len() as u32),
+            attendance: origin
+                .map(|origin| origin.provenance.attendance)
+                .unwrap_or_default(),
+            knows: origin.map_or([false; 3], |origin| origin.knows()),
         });
         self.events.push(segment);
     }

@@ -56,7 +56,7 @@ pub fn fold_hour<'a>(
         .map(DimensionFold::new)
         .collect();
     for row in rows {
-        let hash = Uniques::hash(row.visitor, sketch_key);
+        let hash = row.is_visit.then(|| Uniques::hash(row.visitor, sketch_key));
         for fold in &mut folds {
             fold.add_visit(&row, hash, dictionary);
         }
@@ -110,7 +110,7 @@ impl DimensionFold {
         sketch_key: u64,
     ) {
         for row in rows {
-            let hash = Uniques::hash(row.visitor, sketch_key);
+            let hash = row.is_visit.then(|| Uniques::hash(row.visitor, sketch_key));
             self.add_visit(&row, hash, dictionary);
             for hit in row.hits {
                 if hit.dimension == self.dimension {
@@ -121,7 +121,7 @@ impl DimensionFold {
     }
 
     /// Adds the row to the cell of its visit's attribute value.
-    fn add_visit(&mut self, row: &VisitHour<'_>, hash: u64, dictionary: &impl Dictionary) {
+    fn add_visit(&mut self, row: &VisitHour<'_>, hash: Option<u64>, dictionary: &impl Dictionary) {
         if self.dimension.is_event_dimension() {
             self.add_page_entrance(row, dictionary);
             return;
@@ -134,7 +134,7 @@ impl DimensionFold {
             cell.visits += 1;
             cell.add_entrance(totals);
         }
-        if row.events > 0 {
+        if let Some(hash) = hash.filter(|_| row.events > 0) {
             cell.visitors.insert(hash);
         }
     }
@@ -150,18 +150,18 @@ impl DimensionFold {
     }
 
     /// Adds the sums of one visit's events in this hour to the cell of one value.
-    fn add_hit(&mut self, hit: &DimensionHit, hash: u64, dictionary: &impl Dictionary) {
+    fn add_hit(&mut self, hit: &DimensionHit, hash: Option<u64>, dictionary: &impl Dictionary) {
         let cell = self.cell(hit.value, dictionary);
         cell.events += u64::from(hit.events);
         cell.pageviews += u64::from(hit.pageviews);
-        cell.visits += u64::from(hit.is_first);
+        cell.visits += u64::from(hit.is_first && hash.is_some());
         cell.engaged_ms += hit.engaged_ms;
         cell.add_money(&hit.revenue);
         if let Some(depth) = hit.scroll_depth {
             cell.scroll_sum += u64::from(depth);
             cell.scroll_count += 1;
         }
-        if hit.events > 0 {
+        if let Some(hash) = hash.filter(|_| hit.events > 0) {
             cell.visitors.insert(hash);
         }
     }

@@ -119,6 +119,21 @@ impl Cell {
         }
     }
 
+    /// Replaces a part of the revenue with its value in another currency.
+    pub fn exchange(&mut self, part: RevenueSum, value: RevenueSum) {
+        if let Some(sum) = self
+            .revenue
+            .iter_mut()
+            .find(|sum| sum.key() == part.key() && sum.events >= part.events)
+        {
+            sum.amount_micros -= part.amount_micros;
+            sum.events -= part.events;
+            self.revenue
+                .retain(|sum| sum.events > 0 || sum.amount_micros != 0);
+            self.add_sum(value);
+        }
+    }
+
     fn add_sum(&mut self, sum: RevenueSum) {
         let position = self
             .revenue

@@ -6,7 +6,7 @@ use std::{
 };
 
 use ringtail_proto::{
-    HourStart, ImportPeriod, LogIndex, RowReader, RowWrite, SiteRow, UnixMillis,
+    EventFlags, HourStart, ImportPeriod, LogIndex, RowReader, RowWrite, SiteRow, UnixMillis,
     stored::StoredEvent,
 };
 use serde::{Deserialize, Serialize};
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     hours::utc_hour,
     id_rows::{self, IdRows},
-    imported_lines,
+    imported_lines, timed_ids,
 };
 use crate::{id_hash::IdSet, state::error::StateError};
 
@@ -27,11 +27,13 @@ pub(crate) struct ErasedIds {
 
 impl ErasedIds {
     /// Adds an event that was accepted at `leader_time`.
-    pub(crate) fn add_event(&mut self, id: u64, leader_time: UnixMillis) {
-        self.events
-            .entry(utc_hour(leader_time))
-            .or_default()
-            .insert(id);
+    pub(crate) fn add_event(&mut self, id: u64, event: &StoredEvent, leader_time: UnixMillis) {
+        let own_time = EventFlags(event.flags)
+            .has_own_time()
+            .then_some(UnixMillis(event.time_ms));
+        for time in own_time.into_iter().chain([leader_time]) {
+            self.events.entry(utc_hour(time)).or_default().insert(id);
+        }
     }
 
     /// Adds a line of a log that was imported at `leader_time`.
@@ -45,6 +47,7 @@ impl ErasedIds {
     pub(crate) fn removals(&self, rows: &dyn RowReader) -> Result<Vec<RowWrite>, StateError> {
         let mut writes = Vec::new();
         for (hour, erased) in &self.events {
+            writes.extend(timed_ids::removals(*hour, erased, rows)?);
             let mut stored = Vec::new();
             let [first, last] = [0, u64::MAX].map(|index| SiteRow::Ids(*hour, LogIndex(index)));
             rows.range(first, last, &mut |row, value| {

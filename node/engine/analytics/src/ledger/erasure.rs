@@ -40,7 +40,11 @@ impl LedgerErasure {
                 stored.orders.get(row, rows)?,
                 without.orders.get(row, &no_rows)?,
             );
-            let changes_visit = after.placed().is_some() && after.placed() != before.placed();
+            let copy_statuses = before.copy_statuses();
+            let changes_visit = after
+                .copy_statuses()
+                .iter()
+                .any(|it| !copy_statuses.contains(it));
             if changes_visit || before != with.orders.get(row, &no_rows)? {
                 return Err(PlanError::Unsupported(
                     "an order has a copy or a refund from another visitor",
@@ -85,7 +89,21 @@ impl LedgerErasure {
         for (key, _, after) in self.orders {
             ledger.change_order(key, rows, |order| *order = Arc::unwrap_or_clone(after))?;
         }
-        for (key, _, after) in self.people {
+        for (key, before, after) in self.people {
+            for link in before
+                .links
+                .iter()
+                .filter(|link| !after.links.contains(link))
+            {
+                let row = SiteRow::Visitor(link.visitor);
+                if !ledger.visitors.get(row, rows)?.sightings.is_empty() {
+                    ledger
+                        .visitors
+                        .get_mut(row, rows)?
+                        .sightings
+                        .retain(|it| it.user != key);
+                }
+            }
             *ledger.person_mut(key, rows)? = Arc::unwrap_or_clone(after);
         }
         Ok(())

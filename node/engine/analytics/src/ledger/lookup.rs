@@ -2,9 +2,12 @@
 
 use std::{collections::BTreeSet, ops::ControlFlow};
 
-use ringtail_proto::{EventId, HourStart, RowReader, SiteRow, UnixMillis};
+use ringtail_proto::{EventId, HourStart, OrderDetails, RowReader, SiteRow, UnixMillis, VisitorId};
 
-use super::{Sale, VisitorLink, key_of, order_mark, sales_row};
+use super::{
+    CopyStatus, Sale, SenderKind, Sighting, VisitorLink, order_ids::namesake_id, order_mark,
+    sales_row,
+};
 use crate::{SiteView, StateError};
 
 impl SiteView {
@@ -56,8 +59,7 @@ impl SiteView {
         order_id: &str,
         rows: &dyn RowReader,
     ) -> Result<Vec<Sale>, StateError> {
-        let row = SiteRow::Order(key_of(order_id.as_bytes()));
-        let mut sales = self.ledger.orders.get(row, rows)?.sales();
+        let mut sales = self.ledger.find_order(order_id, rows)?.1.sales();
         sales.retain(|sale| sale.is_refund);
         Ok(sales)
     }
@@ -68,17 +70,97 @@ impl SiteView {
     ///
     /// Fails if a row cannot be read.
     pub fn order(&self, order_id: &str, rows: &dyn RowReader) -> Result<Option<Sale>, StateError> {
-        let row = SiteRow::Order(key_of(order_id.as_bytes()));
-        Ok(self.ledger.orders.get(row, rows)?.placed())
+        Ok(self.ledger.find_order(order_id, rows)?.1.placed())
+    }
+
+    /// Returns the coupon, the discount, the tax and the shipping of an order.
+    ///
+    /// # Errors
+    /// Fails if a row cannot be read.
+    pub fn order_details(
+        &self,
+        order_id: &str,
+        rows: &dyn RowReader,
+    ) -> Result<OrderDetails, StateError> {
+        Ok(self.ledger.find_order(order_id, rows)?.1.details())
+    }
+
+    /// Returns the way in which reports count the copy of an order with this id and time, or `None` if the order is unknown.
+    ///
+    /// # Errors
+    /// Fails if a row cannot be read.
+    pub fn copy_status(
+        &self,
+        order_id: &str,
+        id: EventId,
+        time: UnixMillis,
+        rows: &dyn RowReader,
+    ) -> Result<Option<CopyStatus>, StateError> {
+        let (mark, mut default) = (order_mark(id.hash(), order_id), None);
+        for stored_id in [order_id, &namesake_id(order_id, time.0)] {
+            for (copy, status) in self.ledger.find_order(stored_id, rows)?.1.copy_statuses() {
+                if (copy.mark, copy.time) == (mark, time) {
+                    return Ok(Some(status));
+                }
+                default = Some(CopyStatus::Repeat);
+            }
+        }
+        Ok(default)
+    }
+
+    /// Calls `each` with the ids and the events of every order.
+    ///
+    /// # Errors
+    /// Fails if a row cannot be read.
+    pub fn for_each_order(
+        &self,
+        rows: &dyn RowReader,
+        each: &mut dyn FnMut(&[&str], &[OrderSender<'_>]),
+    ) -> Result<(), StateError> {
+        self.ledger.orders.for_each(
+            (SiteRow::Order(u64::MIN), SiteRow::Order(u64::MAX)),
+            rows,
+            &mut |_, order| {
+                let senders = order.events().map(|event| OrderSender {
+                    visitor: VisitorId(event.visitor),
+                    user_id: Some(&*event.user_id).filter(|id| !id.is_empty()),
+                    time: UnixMillis(event.time_ms),
+                    is_anonymous: event.sender == SenderKind::Anonymous,
+                });
+                let ids = order.ids().map(String::as_str).chain([order.stored_id()]);
+                each(&Vec::from_iter(ids), &Vec::from_iter(senders));
+                ControlFlow::Continue(())
+            },
+        )
+    }
+
+    /// Returns the periods in which each user had a device. They are recorded from feature level 9.
+    ///
+    /// # Errors
+    /// Fails if a row cannot be read.
+    pub fn sightings(
+        &self,
+        visitor: u64,
+        rows: &dyn RowReader,
+    ) -> Result<Vec<Sighting>, StateError> {
+        Ok(self
+            .ledger
+            .visitors
+            .get(SiteRow::Visitor(visitor), rows)?
+            .sightings
+            .clone())
     }
 }
 
-impl Sale {
-    /// Returns true if the event with this id and time represents the order in a visit.
-    #[must_use]
-    pub fn has_origin(&self, id: EventId, time: UnixMillis) -> bool {
-        let mark = order_mark(id.hash(), &self.order_id);
-        self.origin
-            .is_some_and(|origin| (origin.mark, origin.time) == (mark, time))
-    }
+/// The identifiers in one event of an order.
+#[derive(Clone, Copy, Debug)]
+pub struct OrderSender<'a> {
+    /// The visitor id.
+    pub visitor: VisitorId,
+    /// The user id.
+    pub user_id: Option<&'a str>,
+    /// The time of the event.
+    pub time: UnixMillis,
+    /// Whether the visitor id was derived from the order id.
+    pub is_anonymous: bool,
 }

@@ -2,25 +2,39 @@
 //! visitors and users. It also holds the daily totals that were imported from other products.
 
 mod erasure;
+mod expired_sales;
 mod imported;
 mod lookup;
 mod order;
+mod order_ids;
 mod person;
 mod sale;
 mod table;
+mod visitor;
 
-use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::ControlFlow,
+    sync::Arc,
+};
 
 use ringtail_proto::{HourStart, LogIndex, RowReader, RowWrite, SiteRow};
 
 pub(crate) use erasure::{LedgerErasure, LedgerKeys};
+use expired_sales::ExpiredSales;
+pub use expired_sales::{SalesKind, SalesTotal};
 use imported::ImportedRows;
 pub use imported::{TOTALS_ID_BITS, TotalsCatalog};
-pub(crate) use order::{Order, OrderEvent, SenderKind};
+pub use lookup::OrderSender;
+pub use order::CopyStatus;
+pub(crate) use order::{Order, OrderEvent, OrderInput, SenderKind, Statement};
+pub(crate) use order_ids::spellings;
 pub use person::VisitorLink;
-pub(crate) use person::{Join, Person, UserEvent};
+pub(crate) use person::{Join, Person, UserEvent, VisitorKind};
 pub use sale::{ReportingCurrency, Sale, SaleOrigin};
 use table::Table;
+pub use visitor::Sighting;
+use visitor::Visitor;
 
 use crate::{HOUR_MS, StateError};
 
@@ -31,8 +45,10 @@ const ITEM_BYTES: usize = 400;
 /// The approximate memory that a changed row takes, with its share of the sales.
 const ROW_BYTES: usize = 600;
 /// The first and the last key of the ledger's rows.
-pub(crate) const LEDGER_ROWS: (SiteRow, SiteRow) =
-    (SiteRow::Sales(HourStart(i64::MIN)), SiteRow::LAST);
+pub(crate) const LEDGER_ROWS: (SiteRow, SiteRow) = (
+    SiteRow::Sales(HourStart(i64::MIN)),
+    SiteRow::ExpiredSales(HourStart(i64::MAX)),
+);
 
 /// The sales of one hour, by the key of their order.
 type SalesHour = BTreeMap<u64, Arc<[Sale]>>;
@@ -44,6 +60,8 @@ pub(crate) struct Ledger {
     /// Derived from the orders, so that a report reads a period sequentially.
     sales: Table<SalesHour>,
     people: Table<Person>,
+    visitors: Table<Visitor>,
+    expired: Table<ExpiredSales>,
     /// The number of items in the changed sales.
     unsaved_items: usize,
     pub(crate) imported: ImportedRows,
@@ -69,6 +87,12 @@ const fn sales_row(time_ms: i64) -> SiteRow {
 
 fn sales_by_row(order: &Order) -> BTreeMap<SiteRow, Vec<Sale>> {
     let mut rows: BTreeMap<SiteRow, Vec<Sale>> = BTreeMap::new();
+    // Retention finds orders through these rows, so a cancelled order has an empty entry.
+    rows.extend(
+        order
+            .first_ms()
+            .map(|time_ms| (sales_row(time_ms), Vec::new())),
+    );
     for sale in order.sales() {
         rows.entry(sales_row(sale.time.0)).or_default().push(sale);
     }
@@ -108,6 +132,15 @@ impl Ledger {
         self.people.get_mut(SiteRow::Person(key), rows)
     }
 
+    /// Returns the users of a visitor for modification.
+    pub(crate) fn visitor_mut(
+        &mut self,
+        visitor: u64,
+        rows: &dyn RowReader,
+    ) -> Result<&mut Visitor, StateError> {
+        self.visitors.get_mut(SiteRow::Visitor(visitor), rows)
+    }
+
     /// Visits the orders and refunds in `from_ms..to_ms`, in no particular order, until `each` breaks.
     pub(crate) fn for_each_sale(
         &self,
@@ -141,23 +174,61 @@ impl Ledger {
             })
     }
 
-    /// Removes the data of the events before a time.
-    pub(crate) fn remove_before(
-        &mut self,
+    /// Returns the keys of the orders that may have an event before a time.
+    fn orders_before(
+        &self,
         time_ms: i64,
         rows: &dyn RowReader,
-    ) -> Result<(), StateError> {
-        let (mut orders, mut people) = (Vec::new(), Vec::new());
-        self.for_each_sale((i64::MIN, time_ms), rows, &mut |sale| {
-            orders.push(key_of(sale.order_id.as_bytes()));
-            ControlFlow::Continue(())
-        })?;
+    ) -> Result<BTreeSet<u64>, StateError> {
+        let mut orders = BTreeSet::new();
+        self.sales.for_each(
+            (sales_row(i64::MIN), sales_row(time_ms.saturating_sub(1))),
+            rows,
+            &mut |_, hour| {
+                orders.extend(hour.keys().copied());
+                ControlFlow::Continue(())
+            },
+        )?;
+        Ok(orders)
+    }
+
+    /// Removes the data of the events before a time.
+    fn remove_before(&mut self, time_ms: i64, rows: &dyn RowReader) -> Result<(), StateError> {
+        let (mut people, mut visitors) = (Vec::new(), Vec::new());
+        self.visitors.for_each(
+            (SiteRow::Visitor(u64::MIN), SiteRow::Visitor(u64::MAX)),
+            rows,
+            &mut |row, visitor| {
+                visitors.extend(
+                    visitor
+                        .sightings
+                        .iter()
+                        .any(|it| it.last_ms < time_ms)
+                        .then_some(row),
+                );
+                ControlFlow::Continue(())
+            },
+        )?;
         self.for_each_person(rows, &mut |key, person| {
             people.extend(person.has_data_before(time_ms).then_some(key));
             ControlFlow::Continue(())
         })?;
-        for key in orders {
-            self.change_order(key, rows, |order| order.remove_before(time_ms))?;
+        for key in self.orders_before(time_ms, rows)? {
+            let unused_ids = self.change_order(key, rows, |order| {
+                let ids = Vec::from_iter(order.ids().cloned());
+                order.remove_before(time_ms);
+                if order.is_record() { Vec::new() } else { ids }
+            })?;
+            for id in unused_ids {
+                self.orders
+                    .set(SiteRow::Order(key_of(id.as_bytes())), Order::default());
+            }
+        }
+        for row in visitors {
+            self.visitors
+                .get_mut(row, rows)?
+                .sightings
+                .retain(|it| it.last_ms >= time_ms);
         }
         for key in people {
             self.person_mut(key, rows)?.remove_before(time_ms);
@@ -169,6 +240,8 @@ impl Ledger {
         self.orders.unsaved_rows()
             + self.sales.unsaved_rows()
             + self.people.unsaved_rows()
+            + self.visitors.unsaved_rows()
+            + self.expired.unsaved_rows()
             + self.imported.unsaved_rows()
     }
 
@@ -178,7 +251,10 @@ impl Ledger {
 
     /// Returns the approximate memory usage in bytes.
     pub(crate) fn bytes(&self) -> usize {
-        let loaded = self.orders.loaded_bytes + self.sales.loaded_bytes + self.people.loaded_bytes;
+        let loaded = self.orders.loaded_bytes
+            + self.sales.loaded_bytes
+            + self.people.loaded_bytes
+            + self.visitors.loaded_bytes;
         self.unsaved_rows() * ROW_BYTES + self.unsaved_items * ITEM_BYTES + loaded
     }
 
@@ -188,6 +264,8 @@ impl Ledger {
             writes.extend(ledger.orders.writes());
             writes.extend(ledger.sales.writes());
             writes.extend(ledger.people.writes());
+            writes.extend(ledger.visitors.writes());
+            writes.extend(ledger.expired.writes());
             writes.extend(ledger.imported.writes());
             *ledger = Arc::new(Self::stored_at(ledger.changed_at));
         }

@@ -1,26 +1,40 @@
-//! An order as merged from all events that carry its id.
+//! An order as merged from all events that carry one of its ids.
 //!
-//! A browser and a server can both send an order, and each may repeat it. Every part of the order comes from the copy
-//! that ranks first for that part, so the result does not depend on the order of arrival.
+//! Browsers, servers and files can all send an order, repeat it and change it. Every part of the order comes from the
+//! statement that ranks first for that part, so the result does not depend on the order of arrival.
 
-use ringtail_proto::{DropReason, EventItem, EventRate, Revenue, UnixMillis, Verdict, VisitorId};
+mod codec;
+mod expiry;
+mod first_copies;
+mod record;
+mod refunds;
+mod versions;
+
+use std::collections::BTreeSet;
+
+use ringtail_proto::{EventItem, EventRate, OrderDetails, Revenue, UnixMillis, Verdict, VisitorId};
 use serde::{Deserialize, Serialize};
 
 use super::{Sale, SaleOrigin};
-
-/// The maximum number of refunds of one order.
-const REFUNDS_MAX: usize = 100;
+use expiry::ExpiredOrder;
+pub(super) use expiry::KeptRefunds;
+pub use record::CopyStatus;
+use record::OrderRecord;
+pub(crate) use record::Statement;
 
 /// An order and its refunds. Either may be missing.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Order {
+    /// The id under which the order is stored.
     id: String,
-    /// The copies that rank first for some part, sorted by time.
+    /// Before level 9, the copies that rank first for some part, sorted by time.
     copies: Vec<OrderEvent>,
     /// The number of copies and refunds received. An erasure compares it with the number that it has replayed.
     received: u64,
     /// Sorted by time.
     refunds: Vec<OrderEvent>,
+    /// From level 9, the ids and statements of the order. The row of each of its other ids has an empty record.
+    record: Option<OrderRecord>,
 }
 
 /// An event that places or refunds an order.
@@ -47,6 +61,8 @@ pub(crate) enum SenderKind {
     Server,
     /// A server named neither.
     Anonymous,
+    /// A refund comes from the export of another analytics product. This requires feature level 9.
+    Relay,
 }
 
 impl OrderEvent {
@@ -59,191 +75,244 @@ impl OrderEvent {
     }
 }
 
+/// The effect of an event on its order.
+pub(crate) enum OrderInput {
+    Statement(Box<Statement>),
+    Refund(OrderEvent),
+}
+
+impl OrderInput {
+    pub(crate) fn event(&self) -> &OrderEvent {
+        match self {
+            Self::Statement(statement) => &statement.event,
+            Self::Refund(refund) => refund,
+        }
+    }
+}
+
+/// The statuses of the copies of an order. A copy that is not listed is a repeat.
+type CopyStatuses = Vec<(SaleOrigin, CopyStatus)>;
+
+/// The result of adding an event to an order.
+pub(crate) struct OrderOutcome {
+    pub(crate) verdict: Verdict,
+    pub(super) before: CopyStatuses,
+    pub(super) after: CopyStatuses,
+}
+
+impl OrderOutcome {
+    /// Returns the earlier copies whose status has changed.
+    pub(crate) fn changed_copies(&self) -> impl Iterator<Item = (SaleOrigin, CopyStatus)> {
+        self.before.iter().filter_map(|(copy, before)| {
+            let after = self.status_after(*copy);
+            (after != *before).then_some((*copy, after))
+        })
+    }
+
+    /// Returns the status of the copy that was added.
+    pub(crate) fn new_copy(&self, copy: SaleOrigin) -> CopyStatus {
+        if self.before.iter().any(|(known, _)| *known == copy) {
+            CopyStatus::Repeat
+        } else {
+            self.status_after(copy)
+        }
+    }
+
+    fn status_after(&self, copy: SaleOrigin) -> CopyStatus {
+        let found = self.after.iter().find(|(known, _)| *known == copy);
+        found.map_or(CopyStatus::Repeat, |(_, status)| status.clone())
+    }
+}
+
 impl Order {
-    /// Returns the event that represents the order in a visit. All other copies count as repeats.
-    fn origin(&self) -> Option<SaleOrigin> {
-        self.best_for_visit().map(OrderEvent::origin)
-    }
-
-    fn best_for_visit(&self) -> Option<&OrderEvent> {
-        self.copies.iter().min_by_key(|copy| copy.sender)
-    }
-
-    /// Returns the earliest copy that has a part, preferring trusted senders.
-    fn best_with(&self, has_part: fn(&OrderEvent) -> bool) -> Option<&OrderEvent> {
-        let copies = self.copies.iter().filter(|copy| has_part(copy));
-        copies.min_by_key(|copy| !copy.is_trusted)
-    }
-
-    /// Returns the copies that supply the amount, the rate, the items and the user id.
-    fn best_for_content(&self) -> [Option<&OrderEvent>; 4] {
-        [
-            self.best_with(|copy| copy.amount.is_some()),
-            self.best_with(|copy| copy.rate.is_some()),
-            self.best_with(|copy| !copy.items.is_empty()),
-            self.best_with(|copy| !copy.user_id.is_empty()),
-        ]
-    }
-
-    pub(crate) fn add_copy(&mut self, id: &str, copy: OrderEvent) {
-        id.clone_into(&mut self.id);
-        self.received += 1;
-        self.copies.push(copy);
-        self.copies.sort_unstable();
-        let best = [self.copies.first(), self.best_for_visit()].into_iter();
-        let mut best: Vec<_> = best.chain(self.best_for_content()).flatten().collect();
-        best.sort_unstable();
-        best.dedup();
-        self.copies = best.into_iter().cloned().collect();
-    }
-
-    /// Adds a refund, unless its event id is known or the order has too many. Once an order has a trusted refund, all
-    /// others are taken to be copies from a browser.
-    pub(crate) fn add_refund(&mut self, id: &str, refund: OrderEvent) -> Verdict {
-        if refund.is_trusted {
-            self.refunds.retain(|known| known.is_trusted);
+    /// Creates the row that refers to the order with this id.
+    pub(super) fn alias_of(id: &str) -> Self {
+        Self {
+            id: id.to_owned(),
+            record: Some(OrderRecord::default()),
+            ..Self::default()
         }
-        if self.refunds.iter().any(|known| known.mark == refund.mark) {
-            return Verdict::Duplicate;
-        }
-        if self.refunds.len() >= REFUNDS_MAX {
-            return Verdict::Dropped(DropReason::TooLong);
-        }
-        id.clone_into(&mut self.id);
-        self.received += 1;
-        if self
-            .refunds
-            .iter()
-            .all(|known| known.is_trusted == refund.is_trusted)
-        {
-            self.refunds.push(refund);
-            self.refunds.sort_unstable();
-        }
-        Verdict::Accepted
     }
 
-    /// Removes the refunds before a time, and the order if it was placed before that time.
-    pub(super) fn remove_before(&mut self, time_ms: i64) {
-        if self
-            .copies
-            .first()
-            .is_some_and(|first| first.time_ms < time_ms)
-        {
-            // The refunds keep the amounts and rates that they took from the order.
-            for (sale, refund) in self.sales().into_iter().zip(&mut self.refunds) {
-                (refund.amount, refund.rate) = (sale.amount, sale.rate);
+    /// Returns the id to which the row refers, unless it holds an order itself.
+    pub(super) fn alias_target(&self) -> Option<&str> {
+        self.record.as_ref()?.ids.is_empty().then_some(&self.id)
+    }
+
+    /// Returns true if the rules of level 9 apply to the order.
+    pub(crate) const fn is_record(&self) -> bool {
+        self.record.is_some()
+    }
+
+    pub(super) fn stored_id(&self) -> &str {
+        &self.id
+    }
+
+    /// Returns all ids of the order.
+    pub(super) fn ids(&self) -> impl Iterator<Item = &String> {
+        self.record.iter().flat_map(|record| &record.ids)
+    }
+
+    pub(super) fn statements(&self) -> impl Iterator<Item = &Statement> {
+        self.record.iter().flat_map(|record| &record.statements)
+    }
+
+    /// Returns all retained events of the order.
+    pub(super) fn events(&self) -> impl Iterator<Item = &OrderEvent> {
+        self.statements()
+            .map(|it| &it.event)
+            .chain(&self.copies)
+            .chain(&self.refunds)
+    }
+
+    /// Returns true if an event with the same id and effect has come with a key.
+    pub(crate) fn has_keyed_copy_of(&self, input: &OrderInput) -> bool {
+        // Repeats are not retained, so any placement counts.
+        let placements = self
+            .statements()
+            .filter(|it| it.placed_ms.is_some())
+            .map(|it| &it.event);
+        match input {
+            OrderInput::Statement(new)
+                if new.placed_ms.is_some() && new.details.document.is_empty() =>
+            {
+                placements.chain(&self.copies).any(|it| it.is_trusted)
             }
-            (self.copies, self.received) = (Vec::new(), 0);
+            // The earlier copy may be among the statements that were dropped.
+            OrderInput::Statement(_)
+                if self
+                    .record
+                    .as_ref()
+                    .is_some_and(|record| record.has_pruned_keyed) =>
+            {
+                true
+            }
+            _ => self
+                .events()
+                .any(|it| it.is_trusted && it.mark == input.event().mark),
         }
-        self.refunds.retain(|refund| refund.time_ms >= time_ms);
-        if self.copies.is_empty() && self.refunds.is_empty() {
-            *self = Self::default();
+    }
+
+    /// Joins the orders that were stored under some ids into one. It is stored under the least id.
+    pub(super) fn join(ids: BTreeSet<String>, parts: Vec<Self>) -> Self {
+        let mut order = Self {
+            id: ids.first().cloned().unwrap_or_default(),
+            ..Self::default()
+        };
+        let mut statements = Vec::new();
+        let has_pruned_keyed = parts
+            .iter()
+            .filter_map(|part| part.record.as_ref())
+            .any(|record| record.has_pruned_keyed);
+        let expired = parts.iter().find_map(|part| part.record.as_ref()?.expired);
+        for part in parts {
+            statements.extend(part.copies_as_statement());
+            statements.extend(part.record.into_iter().flat_map(|record| record.statements));
+            order.refunds.extend(part.refunds);
+            order.received += part.received;
+        }
+        let has_trusted_refund = order.refunds.iter().any(|refund| refund.is_trusted);
+        order
+            .refunds
+            .retain(|refund| refund.is_trusted == has_trusted_refund);
+        order.refunds.sort_unstable();
+        statements.sort_unstable();
+        order.record = Some(OrderRecord {
+            ids,
+            statements,
+            has_keyed_refund: has_trusted_refund,
+            has_pruned_keyed,
+            expired,
+        });
+        order
+    }
+
+    /// Adds an event to an order that [`Self::join`] has returned.
+    pub(super) fn add(&mut self, input: OrderInput) -> Verdict {
+        let statement = match input {
+            OrderInput::Refund(refund) => return self.add_refund(&self.id.clone(), refund),
+            OrderInput::Statement(statement) => *statement,
+        };
+        // A later export repeats most orders. It is recorded, because it is newer, but counts only if it changes something.
+        if statement.imported_ms.is_some()
+            && self.statements().any(|known| known.is_same_row(&statement))
+        {
+            let mut repeated = self.clone();
+            let verdict = repeated.record.get_or_insert_default().add(Statement {
+                is_counted: false,
+                ..statement.clone()
+            });
+            if verdict == Verdict::Accepted
+                && (repeated.sales(), repeated.details()) == (self.sales(), self.details())
+            {
+                *self = repeated;
+                return Verdict::Duplicate;
+            }
+        }
+        let verdict = self.record.get_or_insert_default().add(statement);
+        self.received += u64::from(verdict == Verdict::Accepted);
+        verdict
+    }
+
+    /// Returns the time by which retention deletes the order.
+    pub(super) fn first_ms(&self) -> Option<i64> {
+        match &self.record {
+            Some(record) => record.first_ms(),
+            None => Some(self.copies.first()?.time_ms),
         }
     }
 
     /// Returns the refunds and then the order, in the form that reports read.
     pub(super) fn sales(&self) -> Vec<Sale> {
         let order = self.placed();
-        let mut remaining = order.as_ref().and_then(|order| order.amount);
-        let mut sales = Vec::new();
-        // A refund in another currency, or with an unknown amount, cannot be subtracted.
-        let mut is_rest_known = true;
-        for refund in &self.refunds {
-            let mut amount =
-                refunded_amount(refund, order.as_ref(), remaining.filter(|_| is_rest_known));
-            if let Some((rest, amount)) = remaining.as_mut().zip(amount.as_mut())
-                && rest.currency == amount.currency
-            {
-                amount.amount_micros = amount.amount_micros.min(rest.amount_micros).max(0);
-                rest.amount_micros -= amount.amount_micros;
-            } else {
-                is_rest_known = false;
-            }
-            // The order's rate applies, so that a full refund cancels the order in the reporting currency too.
-            let currency = amount.map(|amount| amount.currency);
-            let order_rate = order.as_ref().filter(|order| order.currency() == currency);
-            sales.push(Sale {
-                order_id: self.id.clone(),
-                is_refund: true,
-                time: UnixMillis(refund.time_ms),
-                origin: self.origin(),
-                user_id: order
-                    .as_ref()
-                    .map_or(&refund.user_id, |order| &order.user_id)
-                    .clone(),
-                amount,
-                items: refund.items.clone(),
-                item_currency: currency,
-                rate: refund.rate.clone().or_else(|| order_rate?.rate.clone()),
-                rate_time: order_rate.map_or(UnixMillis(refund.time_ms), |order| order.time),
-            });
-        }
+        let mut sales = self.refund_sales(&self.counted_refunds(order.as_ref()), order.as_ref());
         sales.extend(order);
         sales
     }
 
-    /// Returns the order without its refunds, or `None` if only refunds have arrived.
-    pub(crate) fn placed(&self) -> Option<Sale> {
-        let time = UnixMillis(self.copies.first()?.time_ms);
-        let [priced, rated, itemized, identified] = self.best_for_content();
-        let amount = priced.and_then(|copy| copy.amount);
-        let currency = |amount: Option<Revenue>| amount.map(|amount| amount.currency);
-        let rated = rated.filter(|copy| currency(copy.amount) == currency(amount));
-        let item_amount = itemized.and_then(|copy| copy.amount).or(amount);
-        Some(Sale {
-            order_id: self.id.clone(),
-            is_refund: false,
-            time,
-            origin: self.origin(),
-            user_id: identified
-                .map(|copy| copy.user_id.clone())
-                .unwrap_or_default(),
-            amount,
-            items: itemized.map(|copy| copy.items.clone()).unwrap_or_default(),
-            item_currency: currency(item_amount),
-            rate: rated.and_then(|copy| copy.rate.clone()),
-            rate_time: time,
-        })
-    }
-}
-
-/// Returns the amount of a refund: its own without the sign, or else the price of its items, or else the rest of the
-/// order. Returns `None` if that is unknown.
-fn refunded_amount(
-    refund: &OrderEvent,
-    order: Option<&Sale>,
-    remaining: Option<Revenue>,
-) -> Option<Revenue> {
-    if let Some(amount) = refund.amount {
-        let amount_micros = amount.amount_micros.saturating_abs();
-        return Some(Revenue {
-            amount_micros,
-            ..amount
-        });
-    }
-    if refund.items.is_empty() {
-        return remaining;
-    }
-    let order = order?;
-    let sum = refund.items.iter().try_fold(0_i64, |sum, item| {
-        let price = item.price_micros.or_else(|| paid_price(item, order))?;
-        sum.checked_add(price.checked_mul(item.quantity.into())?)
-    })?;
-    Some(Revenue {
-        amount_micros: sum.checked_abs()?,
-        currency: order.item_currency?,
-    })
-}
-
-/// Returns the price of the order's item with the same id, or else the same name. The same variant is preferred.
-fn paid_price(item: &EventItem, order: &Sale) -> Option<i64> {
-    let same = order.items.iter().filter(|bought| {
-        if item.id.is_empty() || bought.id.is_empty() {
-            !item.name.is_empty() && bought.name == item.name
-        } else {
-            bought.id == item.id
+    fn counted_refunds(&self, order: Option<&Sale>) -> Vec<OrderEvent> {
+        let mut refunds = self.refunds.clone();
+        if let Some(record) = &self.record {
+            let (versions, needs_key) = (record.versions(), record.is_keyed());
+            refunds.retain(|refund| !versions.is_cancelled() && (refund.is_trusted || !needs_key));
+            // The refunds of an expired order were chosen when it expired, and some of them come from totals.
+            if record.expired.is_none() && refunds.iter().any(|it| it.sender != SenderKind::Relay) {
+                refunds.retain(|it| it.sender != SenderKind::Relay);
+            }
+            if let Some(order) = order {
+                refunds.extend(self.uncovered_refunds(
+                    versions.refunded_totals(order),
+                    &refunds,
+                    order,
+                ));
+            }
         }
-    });
-    same.min_by_key(|bought| bought.variant != item.variant)?
-        .price_micros
+        refunds
+    }
+
+    /// Returns the order without its refunds, or `None` if it was not placed or is cancelled.
+    pub(crate) fn placed(&self) -> Option<Sale> {
+        match &self.record {
+            Some(record) => record.placed(),
+            None => self.merged_copies(),
+        }
+    }
+
+    /// Returns the coupon, the discount, the tax and the shipping.
+    pub(super) fn details(&self) -> OrderDetails {
+        self.record
+            .as_ref()
+            .map(|record| record.versions().details())
+            .unwrap_or_default()
+    }
+
+    pub(super) fn copy_statuses(&self) -> CopyStatuses {
+        match &self.record {
+            Some(record) => record.copy_statuses(),
+            None => Vec::from_iter(
+                self.placed()
+                    .and_then(|order| Some((order.origin?, CopyStatus::Order(Box::new(order))))),
+            ),
+        }
+    }
 }

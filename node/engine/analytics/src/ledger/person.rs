@@ -4,6 +4,9 @@
 //! user's visitors. Its minute is remembered, so that a link that arrives later can add its id to the same run. Events
 //! that name their device take no other ids, which keeps simultaneous visits on two devices apart.
 //!
+//! An app may use the user id in place of its device id from the login on. Such a visit is attributed to the user's device,
+//! so that the device remains one visitor.
+//!
 //! Joins cannot be undone, so the result depends on the order of arrival once a user exceeds one of the limits below.
 
 use std::ops::Range;
@@ -37,11 +40,22 @@ pub(crate) struct Person {
 pub struct VisitorLink {
     /// The visitor id.
     pub visitor: u64,
-    is_lasting: bool,
+    kind: LinkKind,
     /// The time of the first event with both ids.
     pub first_ms: i64,
     /// The time of the last event with both ids.
     pub last_ms: i64,
+}
+
+/// Decides which visits a link joins. Rows store the first two variants like a boolean.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+enum LinkKind {
+    Daily,
+    Lasting,
+    /// Like `Lasting`, for an id that is known to be a device's own.
+    Device,
+    /// A device with many users sent this user id without a key, so the link joins no visits.
+    Doubtful,
 }
 
 /// The time and visitor of an event with the user id.
@@ -49,7 +63,21 @@ pub struct VisitorLink {
 pub(crate) struct UserEvent {
     pub(crate) time_ms: i64,
     pub(crate) visitor: u64,
-    pub(crate) is_lasting: bool,
+    pub(crate) kind: VisitorKind,
+}
+
+/// The meaning of an event's visitor id. Rows store the first two variants like a boolean, and the others require
+/// feature level 9.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum VisitorKind {
+    /// A hash of the address and the user agent.
+    Daily,
+    /// An id from the sender.
+    Lasting,
+    /// The user id, which a device sends in place of its own.
+    UserOnDevice,
+    /// A device's own id.
+    Device,
 }
 
 /// A visitor id that must be added to the run of an event.
@@ -57,6 +85,8 @@ pub(crate) struct UserEvent {
 pub(crate) struct Join {
     pub(crate) event: UserEvent,
     pub(crate) visitor: u64,
+    /// Whether `visitor` takes the place of the event's own id.
+    pub(crate) replaces_visitor: bool,
 }
 
 impl UserEvent {
@@ -68,10 +98,10 @@ impl UserEvent {
 impl VisitorLink {
     /// Returns the period in which events join this visitor. It consists of whole days, so it rarely changes.
     const fn join_period(&self) -> Range<i64> {
-        let (before, after) = if self.is_lasting {
-            LASTING_JOIN_DAYS
-        } else {
-            DAILY_JOIN_DAYS
+        let (before, after) = match self.kind {
+            LinkKind::Daily => DAILY_JOIN_DAYS,
+            LinkKind::Lasting | LinkKind::Device => LASTING_JOIN_DAYS,
+            LinkKind::Doubtful => return 0..0,
         };
         (self.first_ms.div_euclid(DAY_MS) - before) * DAY_MS
             ..(self.last_ms.div_euclid(DAY_MS) + after + 1) * DAY_MS
@@ -81,18 +111,28 @@ impl VisitorLink {
     fn join(&self, event: UserEvent) -> Option<Join> {
         let visitor = self.visitor;
         let is_joined = visitor != event.visitor
-            && (self.is_lasting || event.is_lasting)
+            && (self.kind != LinkKind::Daily || event.kind != VisitorKind::Daily)
             && self.join_period().contains(&event.time_ms);
-        is_joined.then_some(Join { event, visitor })
+        is_joined.then_some(Join {
+            event,
+            visitor,
+            replaces_visitor: self.kind == LinkKind::Device
+                && event.kind == VisitorKind::UserOnDevice,
+        })
     }
 }
 
 impl Person {
     /// Links the visitor of an event to the user, and adds the resulting joins of earlier events.
-    pub(crate) fn link(&mut self, event: UserEvent, joins: &mut Vec<Join>) {
+    pub(crate) fn link(&mut self, event: UserEvent, is_doubtful: bool, joins: &mut Vec<Join>) {
         let mut link = VisitorLink {
             visitor: event.visitor,
-            is_lasting: event.is_lasting,
+            kind: match event.kind {
+                _ if is_doubtful => LinkKind::Doubtful,
+                VisitorKind::Daily => LinkKind::Daily,
+                VisitorKind::Lasting | VisitorKind::UserOnDevice => LinkKind::Lasting,
+                VisitorKind::Device => LinkKind::Device,
+            },
             first_ms: event.time_ms,
             last_ms: event.time_ms,
         };
@@ -101,7 +141,10 @@ impl Person {
             .partition_point(|known| known.visitor < event.visitor);
         let before = match self.links.get_mut(position) {
             Some(known) if known.visitor == event.visitor => {
-                link.is_lasting |= known.is_lasting;
+                link.kind = match (known.kind, link.kind) {
+                    (kind, LinkKind::Doubtful) | (LinkKind::Doubtful, kind) => kind,
+                    (known, new) => known.max(new),
+                };
                 link.first_ms = link.first_ms.min(known.first_ms);
                 link.last_ms = link.last_ms.max(known.last_ms);
                 Some(std::mem::replace(known, link))
@@ -111,13 +154,14 @@ impl Person {
                 None
             }
         };
-        if before.is_none_or(|before| before.join_period() != link.join_period())
-            && !self.is_shared_at(event.time_ms)
-        {
-            let is_new =
-                |event: &&UserEvent| before.is_none_or(|before| before.join(**event).is_none());
-            let events = self.minutes.iter().filter(is_new);
-            joins.extend(events.filter_map(|event| link.join(*event)));
+        let reach = |link: VisitorLink| (link.join_period(), link.kind);
+        if before.map(reach) != Some(reach(link)) && !self.is_shared_at(event.time_ms) {
+            let is_new = |join: &Join| {
+                let known = before.and_then(|before| before.join(join.event));
+                known.is_none_or(|known| known.replaces_visitor != join.replaces_visitor)
+            };
+            let all = self.minutes.iter().filter_map(|event| link.join(*event));
+            joins.extend(all.filter(is_new));
         }
         if self.links.len() > LINKS_MAX {
             let oldest = self.links.iter().min_by_key(|link| link.last_ms).copied();
@@ -126,7 +170,7 @@ impl Person {
     }
 
     /// Records an event without a device, and adds its joins.
-    pub(crate) fn add_event_without_device(&mut self, event: UserEvent, joins: &mut Vec<Join>) {
+    pub(crate) fn add_event_without_device(&mut self, mut event: UserEvent, joins: &mut Vec<Join>) {
         let position = self
             .minutes
             .partition_point(|known| known.key() < event.key());
@@ -135,13 +179,18 @@ impl Person {
             .get_mut(position)
             .filter(|known| known.key() == event.key())
         {
-            // The shortest visit timeout is a minute, so the event is in a run that already has the ids.
-            known.time_ms = known.time_ms.min(event.time_ms);
-            return;
-        }
-        self.minutes.insert(position, event);
-        if self.minutes.len() > MINUTES_MAX {
-            self.minutes.remove(0);
+            event.time_ms = event.time_ms.min(known.time_ms);
+            event.kind = event.kind.max(known.kind);
+            // The shortest visit timeout is a minute, so the event is in a run that already has the ids. Only a join that
+            // replaces the visitor depends on the exact time.
+            if std::mem::replace(known, event) == event || event.kind != VisitorKind::UserOnDevice {
+                return;
+            }
+        } else {
+            self.minutes.insert(position, event);
+            if self.minutes.len() > MINUTES_MAX {
+                self.minutes.remove(0);
+            }
         }
         if !self.is_shared_at(event.time_ms) {
             joins.extend(self.links.iter().filter_map(|link| link.join(event)));

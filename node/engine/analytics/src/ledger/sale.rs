@@ -48,6 +48,11 @@ pub struct SaleOrigin {
     pub mark: u64,
 }
 
+impl SaleOrigin {
+    /// How long before an order its event can be. A server may report an order only when its payment arrives.
+    pub const LEAD_MS_MAX: i64 = 7 * DAY_MS;
+}
+
 /// The currency in which a site's sales are reported, with the rates for converting to it.
 #[derive(Clone, Debug)]
 pub struct ReportingCurrency {
@@ -55,6 +60,36 @@ pub struct ReportingCurrency {
     pub code: CurrencyCode,
     /// The operator's rates.
     pub rates: Arc<dyn RateTable>,
+}
+
+impl ReportingCurrency {
+    /// Converts millionths of a currency at the sender's rate, or else at that of a time. Without a rate, the amount
+    /// stays in its currency.
+    #[must_use]
+    pub fn convert(
+        &self,
+        amount: (CurrencyCode, i128),
+        sent_rate: Option<&EventRate>,
+        time: UnixMillis,
+    ) -> (CurrencyCode, i128) {
+        let (currency, micros) = amount;
+        let rate = match sent_rate {
+            _ if currency == self.code => None,
+            Some(rate) if rate.currency == self.code.as_str() => Some(exchange_rate(rate)),
+            _ => self
+                .rates
+                .rate(currency, self.code, time.0.div_euclid(DAY_MS)),
+        };
+        rate.and_then(|rate| rate.convert(micros))
+            .map_or(amount, |micros| (self.code, micros))
+    }
+}
+
+pub(super) const fn exchange_rate(rate: &EventRate) -> ExchangeRate {
+    ExchangeRate {
+        target: rate.nanos,
+        source: NANOS,
+    }
 }
 
 impl Sale {
@@ -85,28 +120,17 @@ impl Sale {
 
     fn convert(
         &self,
-        (currency, micros): (CurrencyCode, i128),
+        amount: (CurrencyCode, i128),
         target: Option<&ReportingCurrency>,
     ) -> (CurrencyCode, i128) {
-        let target = target.filter(|target| target.code != currency);
-        let converted = target
-            .and_then(|target| Some((target.code, self.rate(currency, target)?.convert(micros)?)));
-        converted.unwrap_or((currency, micros))
+        target.map_or(amount, |target| {
+            target.convert(amount, self.rate_for(amount.0), self.rate_time)
+        })
     }
 
-    fn rate(&self, from: CurrencyCode, target: &ReportingCurrency) -> Option<ExchangeRate> {
-        match &self.rate {
-            Some(rate)
-                if self.currency() == Some(from) && rate.currency == target.code.as_str() =>
-            {
-                Some(ExchangeRate {
-                    target: rate.nanos,
-                    source: NANOS,
-                })
-            }
-            _ => target
-                .rates
-                .rate(from, target.code, self.rate_time.0.div_euclid(DAY_MS)),
-        }
+    pub(super) fn rate_for(&self, currency: CurrencyCode) -> Option<&EventRate> {
+        self.rate
+            .as_ref()
+            .filter(|_| self.currency() == Some(currency))
     }
 }

@@ -1,8 +1,6 @@
 //! The visits of an hour, for the archive and for SQL.
 
-use ringtail_proto::{
-    HourStart, Text, UnixMillis, VisitAttributes, VisitPart, VisitTotals, VisitorId,
-};
+use ringtail_proto::{HourStart, Text, UnixMillis, VisitAttributes, VisitPart, VisitorId};
 
 use super::{error::RowError, stored_hour::StoredHour};
 use crate::{
@@ -74,6 +72,6 @@ fn export_segment(
                 .cloned()
                 .unwrap_or_default(),
         },
-        start: facts.start.map(VisitTotals::from),
+        start: facts.start.totals(),
     }
 }

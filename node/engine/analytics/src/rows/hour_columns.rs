@@ -19,7 +19,7 @@ use crate::{
     visit::{
         derive::VisitFacts,
         event_list::EventList,
-        origin::Origin,
+        origin::{Origin, Provenance},
         segment::{FirstEvent, VisitSegment},
         sums::SegmentSums,
     },
@@ -28,6 +28,12 @@ use crate::{
 /// The index of the section after the event columns, which holds [`DictionaryBytes::short`].
 pub(crate) const SHORT_DICTIONARY: usize =
     HourSection::RareFields as usize + 1 + EventColumn::ALL.len();
+
+/// The index of the last section, which exists only if an origin has a [`Provenance`] other than the default.
+const PROVENANCES: usize = SHORT_DICTIONARY + 1;
+
+/// The index of a segment, the provenance of its origin, and the result of [`Origin::knows`].
+type SegmentProvenance = (u32, Provenance, [bool; 3]);
 
 /// A segment whose event list was truncated: its index, the time offset at which the list ends, and the sums over all
 /// of its events.
@@ -72,6 +78,17 @@ pub(crate) fn write_rows(rows: &[StoredRow], dictionary: DictionaryBytes) -> Vec
     segments().for_each(|segment| events.push(segment));
     sections.extend(events.finish_stored());
     sections.extend(Some(dictionary.short).filter(|short| !short.is_empty()));
+    let provenances = (0..).zip(segments()).filter_map(|(number, segment)| {
+        let origin = segment
+            .origin
+            .filter(|it| it.provenance != Provenance::default())?;
+        Some((number, origin.provenance, origin.knows()))
+    });
+    let provenances: Vec<SegmentProvenance> = provenances.collect();
+    if !provenances.is_empty() {
+        sections.resize(PROVENANCES, Vec::new());
+        sections.push(pack_plain(&provenances));
+    }
     sections
 }
 
@@ -119,6 +136,7 @@ pub(crate) fn read_rows(sections: &Sections) -> Result<Vec<StoredRow>, RowError>
                     geo: number_of(&segments.geo),
                     acquisition: number_of(&segments.acquisition),
                     inherited: None,
+                    provenance: Provenance::default(),
                 }),
                 list: EventList::from_sorted(events.by_ref().take(listed).collect()),
                 sums: None,
@@ -236,6 +254,11 @@ fn add_rare(sections: &Sections, rows: &mut [StoredRow]) -> Result<(), RowError>
             (origin.acquisition, origin.inherited) = (acquisition, Some(inherited));
         }
     }
+    for (number, provenance, _) in read_provenances(sections)? {
+        if let Some(origin) = &mut row(rows, number)?.segment.origin {
+            origin.provenance = provenance;
+        }
+    }
     for (number, facts) in rare.facts {
         row(rows, number)?.facts = Some(facts);
     }
@@ -247,6 +270,10 @@ fn add_rare(sections: &Sections, rows: &mut [StoredRow]) -> Result<(), RowError>
         segment.sums = sums.map(Box::new);
     }
     Ok(())
+}
+
+pub(crate) fn read_provenances(sections: &Sections) -> Result<Vec<SegmentProvenance>, RowError> {
+    unpack_or_default(&sections.unpack(PROVENANCES)?)
 }
 
 /// Reads the sums of the segments that do not list all of their events. Each entry has the segment's index, its sums,

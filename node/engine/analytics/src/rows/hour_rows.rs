@@ -4,7 +4,10 @@ use ringtail_proto::{Acquisition, ClientInfo, Geo, Text, VisitorId};
 
 use crate::{
     Dimension, DimensionHit, HitSelection, Money, ValueId, Values, VisitHour, VisitTotals, cell,
-    visit::{derive::VisitFacts, sums::EventSums},
+    visit::{
+        derive::{VisitFacts, VisitStart},
+        sums::EventSums,
+    },
 };
 
 /// The rows of one local hour with their dictionary. Both hot state and stored rows are converted to this form for
@@ -24,6 +27,7 @@ struct VisitRow {
     events: u32,
     pageviews: u32,
     start: Option<VisitTotals>,
+    is_visit: bool,
     client: ValueId,
     geo: ValueId,
     acquisition: ValueId,
@@ -59,7 +63,8 @@ impl HourRows {
             visitor: facts.visitor_id(),
             events: sums.events,
             pageviews: sums.pageviews,
-            start: facts.start.map(VisitTotals::from),
+            start: facts.start.totals(),
+            is_visit: facts.start != VisitStart::Never,
             client: facts.client,
             geo: facts.geo,
             acquisition: facts.acquisition,
@@ -110,6 +115,7 @@ impl HourRows {
                 events: row.events,
                 pageviews: row.pageviews,
                 start: row.start,
+                is_visit: row.is_visit,
                 client: row.client,
                 geo: row.geo,
                 acquisition: row.acquisition,

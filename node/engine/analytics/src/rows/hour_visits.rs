@@ -1,17 +1,22 @@
 //! Finds the visit that an event belongs to, and that visit's id, source and revenue.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use hashbrown::HashMap;
 use ringtail_proto::{Acquisition, HourStart, RowReader, SiteRow, UnixMillis, VisitorId};
 use smallvec::SmallVec;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::stored_hour::StoredHour;
+use super::{
+    event_amounts::{self, EventAmount},
+    stored_hour::StoredHour,
+};
 use crate::{
-    Dimension, HOUR_MS, HitSelection, Money, SiteView, StateError, ValueId, Values, money,
+    Dimension, HOUR_MS, HitSelection, Money, ReportingCurrency, SiteView, StateError, ValueId,
+    Values, money,
     visit::{
-        derive::{VISIT_HOURS_MAX, VisitFacts, visits},
+        attendance::{Attendance, absent_id},
+        derive::{VISIT_HOURS_MAX, VisitFacts, VisitStart, visits},
         segment::VisitSegment,
         sums::EventSums,
     },
@@ -26,6 +31,8 @@ pub struct HourVisits {
     /// The positions in `segments` for each id. A visit that crosses midnight has two ids.
     by_visitor: HashMap<u64, SmallVec<[u32; 2]>>,
     acquisitions: HashMap<ValueId, Arc<Acquisition>>,
+    /// The visitor and time of each absent event. Such an event can lie within a visit that it is not part of.
+    absent_events: BTreeSet<(u64, i64)>,
 }
 
 struct IndexedSegment {
@@ -35,8 +42,11 @@ struct IndexedSegment {
     last_ms: i64,
     /// The duration of the visit, if it starts in this segment.
     duration_ms: Option<u64>,
+    is_visit: bool,
     acquisition: ValueId,
     revenue: Vec<Money>,
+    /// The parts of `revenue`, each with the facts that decide its rate.
+    amounts: Vec<EventAmount>,
 }
 
 impl HourVisits {
@@ -44,6 +54,32 @@ impl HourVisits {
     #[must_use]
     pub const fn segment_count(&self) -> usize {
         self.segments.len()
+    }
+
+    /// Converts the revenue of the visits as reports do.
+    ///
+    /// # Errors
+    /// Fails if a row cannot be read.
+    pub fn convert_revenue(
+        &mut self,
+        target: &ReportingCurrency,
+        view: &SiteView,
+        rows: &dyn RowReader,
+    ) -> Result<(), StateError> {
+        let orders = event_amounts::order_amounts(
+            self.segments.iter().flat_map(|it| &it.amounts),
+            target,
+            view,
+            rows,
+        )?;
+        for segment in &mut self.segments {
+            segment.revenue = segment
+                .amounts
+                .iter()
+                .map(|amount| amount.convert(target, &orders))
+                .collect();
+        }
+        Ok(())
     }
 
     fn add(
@@ -54,6 +90,18 @@ impl HourVisits {
         facts: &VisitFacts,
         values: &Values,
     ) {
+        if segment
+            .origin
+            .is_some_and(|it| it.provenance.attendance == Attendance::Absent)
+        {
+            let times = segment
+                .list
+                .events()
+                .iter()
+                .map(|event| segment.hour.0 + i64::from(event.offset_ms));
+            self.absent_events
+                .extend(times.map(|time_ms| (absent_id(facts.visitor), time_ms)));
+        }
         let position = self.segments.len() as u32;
         let others = ids.iter().filter(|id| **id != facts.visitor);
         for id in others.chain([&facts.visitor]) {
@@ -67,9 +115,11 @@ impl HourVisits {
             visitor: facts.visitor,
             first_ms: segment.first.time_ms,
             last_ms: segment.last_ms,
-            duration_ms: facts.start.map(|start| start.duration_ms),
+            duration_ms: facts.start.totals().map(|start| start.duration_ms),
+            is_visit: facts.start != VisitStart::Never,
             acquisition: facts.acquisition,
             revenue: sums.revenue.clone(),
+            amounts: EventAmount::of_segment(segment, &sums.revenue, values),
         });
     }
 
@@ -126,7 +176,10 @@ impl SiteView {
 #[derive(Clone, Debug)]
 pub struct FoundVisit {
     /// A hash of the site, the visitor and the start of the visit. It changes if an earlier event joins the visit.
-    pub id: u64,
+    /// It is `None` for an event outside a visit.
+    pub id: Option<u64>,
+    /// The visitor that reports count, who is also missing for those events.
+    pub visitor: Option<VisitorId>,
     /// The traffic source and campaign.
     pub acquisition: Option<Arc<Acquisition>>,
     /// The sums of the amounts of the visit's events. A currency can appear more than once. It is empty unless
@@ -176,11 +229,26 @@ impl<'a, L: FnMut(HourStart) -> Result<Arc<HourVisits>, StateError>> VisitFinder
         let zone = self.view.zone();
         let hour = zone.hour_of(time);
         let own = self.hour(hour)?;
-        let mut candidates = own.of_visitor(visitor.0);
+        let starts_visit = || own.of_visitor(visitor.0).any(|it| it.first_ms == time.0);
+        let is_absent = own.absent_events.contains(&(visitor.0, time.0)) && !starts_visit();
+        let mut candidates = own.of_visitor(if is_absent {
+            absent_id(visitor.0)
+        } else {
+            visitor.0
+        });
         let Some(segment) = candidates.find(|it| (it.first_ms..=it.last_ms).contains(&time.0))
         else {
             return Ok(None);
         };
+        let acquisition = own.acquisitions.get(&segment.acquisition).cloned();
+        if !segment.is_visit {
+            return Ok(Some(FoundVisit {
+                id: None,
+                visitor: None,
+                acquisition,
+                revenue: Vec::new(),
+            }));
+        }
         // The visit starts in the nearest segment of the same visitor that starts one.
         let mut start_hour = hour;
         loop {
@@ -191,8 +259,9 @@ impl<'a, L: FnMut(HourStart) -> Result<Arc<HourVisits>, StateError>> VisitFinder
             if let Some(start) = starts.max_by_key(|it| it.first_ms) {
                 let key = [start.visitor.to_le_bytes(), start.first_ms.to_le_bytes()];
                 return Ok(Some(FoundVisit {
-                    id: xxh3_64_with_seed(key.as_flattened(), self.view.site().0),
-                    acquisition: own.acquisitions.get(&segment.acquisition).cloned(),
+                    id: Some(xxh3_64_with_seed(key.as_flattened(), self.view.site().0)),
+                    visitor: Some(VisitorId(start.visitor)),
+                    acquisition,
                     revenue: if self.sums_revenue {
                         self.revenue(start_hour, start)?
                     } else {

@@ -31,10 +31,12 @@ impl Default for Minute {
 }
 
 impl Minute {
-    pub(crate) fn add(&mut self, visitor_hash: u64, is_pageview: bool) {
+    pub(crate) fn add(&mut self, visitor_hash: Option<u64>, is_pageview: bool) {
         self.events += 1;
         self.pageviews += u64::from(is_pageview);
-        self.visitors.insert(visitor_hash);
+        if let Some(hash) = visitor_hash {
+            self.visitors.insert(hash);
+        }
     }
 
     /// Returns a hash of the minute's encoding.

@@ -4,6 +4,7 @@ mod archived_visits;
 pub(crate) mod columns;
 mod dense_columns;
 pub(crate) mod error;
+pub(crate) mod event_amounts;
 pub(crate) mod event_columns;
 pub(crate) mod framing;
 pub(crate) mod hour_columns;

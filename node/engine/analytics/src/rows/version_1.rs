@@ -12,7 +12,7 @@ use super::{
 use crate::{
     HitSelection, Money, ValueId, Values,
     visit::{
-        derive::{HitFacts, StartFacts, VisitFacts},
+        derive::{HitFacts, VisitFacts, VisitStart},
         event_list::EventList,
         hit_sum::HitSum,
         origin::Origin,
@@ -56,7 +56,7 @@ struct FactsV1 {
     acquisition: ValueId,
     entry_page: ValueId,
     exit_page: ValueId,
-    start: Option<StartFacts>,
+    start: VisitStart,
     /// For each hit of the segment, in order: whether it is the visit's first, and the deepest scroll.
     hits: Vec<(bool, u8)>,
 }

@@ -7,6 +7,8 @@ const VERSION: u8 = 1;
 const LEVEL_5_VERSION: u8 = 2;
 /// The version of a rule set with a trailer and a fixed zone, which only rings of level 7 support.
 const FIXED_ZONE_VERSION: u8 = 3;
+/// The version of a rule set of level 9. Its trailer is followed by whether the zone is fixed.
+const LEVEL_9_VERSION: u8 = 4;
 
 /// The trailer: whether sales keep the source of the previous visit, and [`RuleSet::is_of_level_5`].
 type Trailer = (Option<bool>, bool);
@@ -22,6 +24,10 @@ impl RuleSet {
         self.check()?;
         let trailer: Trailer = (self.settings.keeps_source, self.is_of_level_5);
         let bytes = match trailer {
+            trailer if self.is_of_level_9 => postcard::to_extend(
+                &(self, trailer, self.settings.is_zone_fixed),
+                vec![LEVEL_9_VERSION],
+            ),
             trailer if self.settings.is_zone_fixed => {
                 postcard::to_extend(&(self, trailer), vec![FIXED_ZONE_VERSION])
             }
@@ -57,7 +63,10 @@ impl RuleSet {
             None => Err(RuleSetError::Malformed {
                 message: "it is empty".to_owned(),
             }),
-            Some((version @ (&VERSION | &LEVEL_5_VERSION | &FIXED_ZONE_VERSION), body)) => {
+            Some((
+                version @ (&VERSION | &LEVEL_5_VERSION | &FIXED_ZONE_VERSION | &LEVEL_9_VERSION),
+                body,
+            )) => {
                 let (mut rules, mut rest): (Self, _) =
                     postcard::take_from_bytes(body).map_err(malformed)?;
                 rules.settings.is_zone_fixed = *version == FIXED_ZONE_VERSION;
@@ -66,6 +75,11 @@ impl RuleSet {
                         postcard::take_from_bytes(rest).map_err(malformed)?;
                     (rules.settings.keeps_source, rules.is_of_level_5) = trailer;
                     rest = end;
+                }
+                if *version == LEVEL_9_VERSION {
+                    rules.is_of_level_9 = true;
+                    (rules.settings.is_zone_fixed, rest) =
+                        postcard::take_from_bytes(rest).map_err(malformed)?;
                 }
                 if rest.is_empty() {
                     Ok(rules)
@@ -80,7 +94,7 @@ impl RuleSet {
             }),
             Some((found, _)) => Err(RuleSetError::Newer {
                 found: *found,
-                known: FIXED_ZONE_VERSION,
+                known: LEVEL_9_VERSION,
             }),
         }
     }

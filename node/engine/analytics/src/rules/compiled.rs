@@ -87,7 +87,9 @@ impl CompiledRules {
                 .transpose()?,
             subjects: ExcludedSubjects::compile(&rules.exclusions)?,
             rewrite_settings: rules.settings.clone(),
-            flags: if rules.is_of_level_5 {
+            flags: if rules.is_of_level_9 {
+                EventFlags::LEVEL_5 | EventFlags::LEVEL_9
+            } else if rules.is_of_level_5 {
                 EventFlags::LEVEL_5
             } else {
                 0

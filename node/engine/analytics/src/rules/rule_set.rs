@@ -31,6 +31,9 @@ pub struct RuleSet {
     /// see them. It is encoded in the version byte.
     #[serde(skip)]
     pub is_of_level_5: bool,
+    /// Whether all events since level 7 are counted as with [`EventFlags::LEVEL_9`]. It is encoded in the version byte.
+    #[serde(skip)]
+    pub is_of_level_9: bool,
 }
 
 /// Rules that detect bots by the raw user agent, of which at most 512 bytes are stored.
@@ -176,6 +179,13 @@ pub enum ExclusionSubject {
     },
     /// All events of an import, whatever their time, by the hash of its source. It requires feature level 7.
     Import(u64),
+    /// The events of a visitor that have no user id, from a time on. It requires feature level 9.
+    SharedDevice {
+        /// Hash of the visitor.
+        visitor: u64,
+        /// The time of the first excluded event.
+        from: UnixMillis,
+    },
 }
 
 impl ExclusionSubject {

@@ -1,5 +1,7 @@
 //! Matching of events against excluded subjects.
 
+use std::ops::RangeInclusive;
+
 use hashbrown::{HashMap, HashSet};
 use ringtail_proto::{
     UnixMillis, VisitorId,
@@ -19,6 +21,8 @@ pub(super) struct ExcludedSubjects {
     users: HashMap<[u8; 16], i64>,
     /// Visitors that are excluded only for events without a user id.
     anonymous: HashMap<u64, i64>,
+    /// Like `anonymous`, for visitors that are excluded only in some periods.
+    shared_devices: HashMap<u64, Vec<RangeInclusive<i64>>>,
     pub(super) imports: HashSet<u64>,
 }
 
@@ -58,6 +62,7 @@ impl ExclusionFilter {
                 .copied(),
         };
         by_visitor.max(by_user).is_some_and(|until| time.0 <= until)
+            || user_id.is_none() && subjects.excludes_device([visitor.0, previous], time.0)
     }
 }
 
@@ -76,6 +81,11 @@ impl ExcludedSubjects {
         let until = rule.until.map_or(i64::MAX, |until| until.0);
         match &rule.subject {
             ExclusionSubject::Visitor(visitor) => extend(&mut self.visitors, *visitor, until),
+            ExclusionSubject::SharedDevice { visitor, from } => self
+                .shared_devices
+                .entry(*visitor)
+                .or_default()
+                .push(from.0..=until),
             ExclusionSubject::Import(source) => _ = self.imports.insert(*source),
             ExclusionSubject::User { id, visitors } => {
                 extend(&mut self.users, *id, until);
@@ -94,7 +104,7 @@ impl ExcludedSubjects {
 
     /// Returns true if no person is excluded.
     pub(super) fn is_empty(&self) -> bool {
-        self.visitors.is_empty() && self.users.is_empty()
+        self.visitors.is_empty() && self.users.is_empty() && self.shared_devices.is_empty()
     }
 
     /// Returns whether an event at `time_ms` is excluded.
@@ -107,6 +117,15 @@ impl ExcludedSubjects {
     ) -> bool {
         let until = self.excluded_until(event, batch, users);
         until.is_some_and(|until| time_ms <= until)
+            || event.user_id_plus_one == 0
+                && self.excludes_device([event.visitor, event.visitor_previous], time_ms)
+    }
+
+    fn excludes_device(&self, visitors: [u64; 2], time_ms: i64) -> bool {
+        let periods = visitors
+            .into_iter()
+            .filter_map(|id| self.shared_devices.get(&subject_hash::visitor(id)));
+        !self.shared_devices.is_empty() && periods.flatten().any(|period| period.contains(&time_ms))
     }
 
     fn excluded_until(

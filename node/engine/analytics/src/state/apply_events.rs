@@ -13,7 +13,7 @@ use super::{
     error::StateError,
     event_fields::EventFields,
     imports::MarkVerdict,
-    orders::OrderUpdate,
+    orders::{CopyChange, LedgerEffect},
     resolve::{BatchPositions, decide_time, resolve},
     site_state::{LATE_EVENTS_HARD_MAX, SiteState},
 };
@@ -22,7 +22,7 @@ use crate::RewrittenEvents;
 /// The data that the events of one slice share while they are applied.
 struct SliceState {
     positions: BatchPositions,
-    order_updates: Vec<OrderUpdate>,
+    order_updates: Vec<CopyChange>,
 }
 
 impl SiteState {
@@ -133,11 +133,25 @@ impl SiteState {
             Err(reason) => return Ok(self.drop_event(reason)),
         };
         let id = event.id().hash();
-        if !is_import && self.dedup.find(id, self.leader_time, rows)?.is_some() {
+        let flags = EventFlags(event.flags).with_rules(self.flags);
+        let has_own_time = EventFlags(event.flags).has_own_time() && event.time_ms != 0;
+        let is_closed = time_ms < self.expiry.applied.closed_before.0;
+        let is_known = !is_import
+            && (self.dedup.find(id, self.leader_time, rows)?.is_some()
+                || has_own_time
+                    && !is_closed
+                    && self
+                        .timed_ids
+                        .contains(id, event.time_ms, self.leader_time, rows)?);
+        let validate = || EventFields::validate(event, id, flags, tables, time_ms);
+        if is_known
+            && !(flags.is_level_9()
+                && event.extras_plus_one != 0
+                && self.is_new_keyed_sale(validate(), rows)?)
+        {
             return Ok(Verdict::Duplicate);
         }
         let names_line = is_import && EventFlags(event.flags).names_line();
-        let is_closed = time_ms < self.expiry.applied.closed_before.0;
         // A checkpoint deletes the permanent ids of closed hours, and a verdict must not depend on its timing.
         if names_line
             && !(is_closed && EventFlags(event.flags).is_from_event_file())
@@ -150,7 +164,7 @@ impl SiteState {
         if is_closed {
             return Ok(self.drop_event(DropReason::TooLate));
         }
-        let flags = EventFlags(event.flags | self.flags);
+
         if flags.is_level_5() {
             self.discover_property_keys(event, tables);
         } else {
@@ -158,32 +172,35 @@ impl SiteState {
             self.load_hot_state(rows)?;
         }
         self.may_use_journal |= EventFlags(event.flags).is_level_7();
-        let Some(fields) = EventFields::validate(event, id, flags, tables, time_ms) else {
+        let Some(fields) = validate() else {
             return Ok(self.drop_event(DropReason::Malformed));
         };
         let role = fields.role();
-        if let (EventRole::Refund, Some(extras)) = (role, &fields.extras) {
-            match self.add_refund(&fields, extras, rows)? {
-                Verdict::Dropped(reason) => return Ok(self.drop_event(reason)),
-                Verdict::Duplicate => return Ok(Verdict::Duplicate),
-                Verdict::Accepted | Verdict::Late => {}
-            }
+        let LedgerEffect { verdict, own_copy } =
+            self.add_to_ledger(&fields, role, &mut slice.order_updates, rows)?;
+        match verdict {
+            Verdict::Dropped(reason) => return Ok(self.drop_event(reason)),
+            Verdict::Duplicate => return Ok(Verdict::Duplicate),
+            Verdict::Accepted | Verdict::Late => {}
         }
-        if !is_import {
+        if !is_import && !is_known {
             self.dedup.insert(id, self.leader_time, self.index);
+            if has_own_time {
+                self.timed_ids.insert(id, event.time_ms, self.leader_time);
+            }
         }
         if names_line {
             self.lines.insert(id, event, self.leader_time);
         }
-        let is_in_visit = matches!(role, EventRole::Plain | EventRole::Order);
-        if is_in_visit {
-            self.add_to_visit(&fields, role, slice, rows)?;
+        let is_counted = role.is_counted();
+        if is_counted {
+            self.add_to_visit(&fields, own_copy, slice, rows)?;
         }
-        if role != EventRole::Refund && !fields.user_id.is_empty() {
+        if !matches!(role, EventRole::Refund | EventRole::Update) && !fields.user_id.is_empty() {
             self.link_user(&fields, rows)?;
         }
         // The verdict depends only on the leader timestamp, because the in-memory hours differ between replicas.
-        if is_in_visit && time_ms < self.hot_window_start().0 {
+        if is_counted && time_ms < self.hot_window_start().0 {
             Ok(Verdict::Late)
         } else {
             Ok(Verdict::Accepted)
@@ -193,11 +210,11 @@ impl SiteState {
     fn add_to_visit(
         &mut self,
         fields: &EventFields<'_>,
-        role: EventRole,
+        own_copy: Option<CopyChange>,
         slice: &mut SliceState,
         rows: &dyn RowReader,
     ) -> Result<(), StateError> {
-        if role == EventRole::Plain && self.append_to_journal(fields) {
+        if own_copy.is_none() && self.append_to_journal(fields) {
             return Ok(());
         }
         self.load_hot_state(rows)?;
@@ -207,9 +224,13 @@ impl SiteState {
             &mut self.interner,
             &mut slice.positions,
         );
-        if let (EventRole::Order, Some(extras)) = (role, &fields.extras) {
-            let update = self.add_order(fields, extras, &mut event, rows)?;
-            slice.order_updates.extend(update);
+        if let Some(copy) = own_copy {
+            copy.apply(
+                event.kind,
+                &mut event.name,
+                &mut event.details,
+                &mut self.interner,
+            );
         }
         self.accept(event);
         Ok(())

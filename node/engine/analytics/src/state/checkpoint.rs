@@ -52,6 +52,13 @@ impl SiteState {
             rows,
             &mut writes,
         )?;
+        self.timed_ids.checkpoint(
+            self.leader_time,
+            self.expiry.applied.closed_before,
+            self.index,
+            rows,
+            &mut writes,
+        )?;
         Ledger::checkpoint(&mut self.ledger, &mut writes);
         if self.interner.bytes() >= self.rebuild_at_bytes {
             self.rebuild_dictionary();

@@ -1,8 +1,8 @@
 //! A validated event with its strings, independent of a batch's tables and of a site's dictionary.
 
 use ringtail_proto::{
-    Acquisition, ClientInfo, CurrencyCode, EventExtras, EventFlags, EventRole, Geo,
-    stored::StoredEvent,
+    Acquisition, ClientInfo, CurrencyCode, EventExtras, EventFlags, EventRole, Geo, Presence,
+    PresenceEvidence, stored::StoredEvent,
 };
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
@@ -128,10 +128,47 @@ impl<'a> EventFields<'a> {
             .is_some_and(|extras| !extras.order_id.is_empty());
         EventRole::of(
             self.name,
+            EventFlags(self.flags),
             has_order_id,
             self.revenue.is_some(),
             !self.user_id.is_empty(),
         )
+    }
+
+    pub(super) fn presence(&self) -> Presence {
+        Presence::of(PresenceEvidence {
+            name: self.name,
+            flags: EventFlags(self.flags),
+            role: self.role(),
+            has_page: !self.page.is_empty(),
+            has_device: self.has_device(),
+            is_anonymous: self.extras.as_ref().is_some_and(|extras| extras.anonymous),
+        })
+    }
+
+    pub(super) const fn has_device(&self) -> bool {
+        let [browser, _, os, ..] = self.client;
+        !browser.is_empty() || !os.is_empty()
+    }
+
+    /// Returns whether the event knows the client, the location and the acquisition of its visit. Only a page view can show
+    /// that a visit is direct.
+    pub(super) fn knows(&self) -> [bool; 3] {
+        if !EventFlags(self.flags).is_level_9() {
+            return [true; 3];
+        }
+        let ([country, ..], is_pageview) = (self.geo, self.name == b"pageview");
+        [
+            self.has_device(),
+            !country.is_empty() || is_pageview && self.has_device(),
+            is_pageview || !self.has_no_source(),
+        ]
+    }
+
+    /// Returns whether the event has a campaign's parameters or comes from an advertisement.
+    pub(super) fn has_campaign(&self) -> bool {
+        let [_, _, channel, campaign @ ..] = self.acquisition;
+        channel.starts_with(b"Paid") || campaign.iter().any(|field| !field.is_empty())
     }
 
     /// Appends the event to the bytes of a journal.

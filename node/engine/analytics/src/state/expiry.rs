@@ -117,6 +117,26 @@ impl SiteView {
             ..close
         }))
     }
+
+    /// Adds the totals of the sales that a command from [`Self::next_expiry`] deletes. They require feature level 9.
+    ///
+    /// # Errors
+    /// Fails if a row cannot be read.
+    pub fn add_sales_totals(
+        &self,
+        command: &mut stored::Expiry,
+        rows: &dyn RowReader,
+    ) -> Result<(), StateError> {
+        if let Some(end_ms) = command.expired_before_ms {
+            let next = ExpiryBounds {
+                expired_before: HourStart(end_ms),
+                ..self.expiry()
+            };
+            command.sales = self
+                .encode_sales_totals(self.expiry().deleted_before()..next.deleted_before(), rows)?;
+        }
+        Ok(())
+    }
 }
 
 impl SiteState {
@@ -158,7 +178,8 @@ impl SiteState {
         applied.expired_before = applied.expired_before.max(expired_before);
         let deleted_before = applied.deleted_before();
         if !hours.is_empty() {
-            self.ledger_mut().remove_before(deleted_before.0, rows)?;
+            self.ledger_mut()
+                .expire(deleted_before, &command.sales, rows)?;
         }
         self.recent.remove_before(closed_before.0);
         self.is_checkpoint_requested = true;

@@ -8,7 +8,7 @@ use super::{hot_runs::AddOutcome, recent::RecentMinutes, site_state::SiteState};
 use crate::{
     cell::Uniques,
     rows::minute::minute_number,
-    visit::{applied_event::AppliedEvent, event_kind::EventKind},
+    visit::{applied_event::AppliedEvent, attendance::Attendance, event_kind::EventKind},
 };
 
 impl SiteState {
@@ -18,6 +18,7 @@ impl SiteState {
         let zone = &settings.zone;
         let hour = zone.hour_of(UnixMillis(event.time_ms));
         if event.kind != EventKind::Engagement
+            && event.attendance == Attendance::Present
             && RecentMinutes::is_recent(event.time_ms, self.leader_time)
         {
             let hash = self.visitor_hash(event.visitor);
@@ -96,7 +97,10 @@ impl SiteState {
             let is_pageview = event.kind == EventKind::Pageview;
             Arc::make_mut(&mut sums.minutes)
                 .get_or_insert(minute_number(hour, event.time_ms))
-                .add(hash, is_pageview);
+                .add(
+                    (event.attendance == Attendance::Present).then_some(hash),
+                    is_pageview,
+                );
         }
         if is_late {
             return;

@@ -8,10 +8,7 @@ use smallvec::SmallVec;
 use crate::{
     Values,
     id_hash::{IdHash, IdMap},
-    visit::{
-        applied_event::AppliedEvent, derive::visits, event_run::EventRun, origin::Origin,
-        remap::Remap,
-    },
+    visit::{applied_event::AppliedEvent, derive::visits, event_run::EventRun, remap::Remap},
 };
 
 /// The number of chunks of a site that has outgrown a single chunk.
@@ -159,10 +156,10 @@ impl HotRuns {
 
     /// Returns whether a visit takes its attributes from this event.
     pub(crate) fn opens_visit(&self, event: &AppliedEvent) -> bool {
-        let opened = Some(Origin::from_event(event));
+        let opened = Some((event.time_ms, event.id));
         self.for_visitor(&[event.visitor])
             .flat_map(visits)
-            .any(|visit| visit.origin() == opened)
+            .any(|visit| visit.origin().map(|it| (it.time_ms, it.id)) == opened)
     }
 
     /// Adds an event. Unless `is_store_loaded` is set, nothing changes if the event could connect a run that begins

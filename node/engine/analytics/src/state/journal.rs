@@ -25,7 +25,7 @@ use super::{
     site_row::{decode_journal, encode_journal},
     site_state::SiteState,
 };
-use crate::{ledger::Ledger, rows::error::damaged};
+use crate::{block::absent_id, ledger::Ledger, rows::error::damaged};
 
 /// A site with fewer events in its hot state is not unloaded, because one small row is cheaper than a journal.
 const UNLOAD_EVENTS_MIN: usize = 4;
@@ -89,9 +89,13 @@ impl SiteState {
         let begins_ms = event.begins_ms();
         let is_stored = |id: &u64| journal.stored_visitors.binary_search(id).is_ok();
         if borders_stored_hours(begins_ms, self.settings.visit_timeout_ms, hot_from)
-            || [event.visitor, event.visitor_previous]
-                .iter()
-                .any(is_stored)
+            || [
+                event.visitor,
+                event.visitor_previous,
+                absent_id(event.visitor),
+            ]
+            .iter()
+            .any(is_stored)
         {
             return false;
         }
@@ -158,6 +162,13 @@ impl SiteState {
         }
         let mut writes = Vec::new();
         self.write_journal(&mut writes);
+        self.timed_ids.checkpoint(
+            self.leader_time,
+            self.expiry.applied.closed_before,
+            self.index,
+            rows,
+            &mut writes,
+        )?;
         Ledger::checkpoint(&mut self.ledger, &mut writes);
         self.dedup
             .checkpoint(self.leader_time, self.index, rows, &mut writes)?;

@@ -55,11 +55,11 @@ struct LastVisit {
 impl LastVisit {
     fn from_run(run: &EventRun) -> Option<Self> {
         let visits =
-            visits(run).filter_map(|visit| Some((visit.origin()?, *visit.segments.last()?)));
-        let (origin, segment) = visits.last()?;
+            visits(run).filter_map(|visit| Some((visit.attributes()?, *visit.segments.last()?)));
+        let ([.., acquisition], segment) = visits.last()?;
         Some(Self {
             end_key: end_key(segment),
-            acquisition: origin.acquisition(),
+            acquisition,
         })
     }
 }

@@ -21,7 +21,12 @@ impl SiteState {
             Some(journal) => journal.bytes(),
             None => self.hot_state_bytes(),
         };
-        EMPTY_BYTES + self.dedup.bytes() + self.lines.bytes() + self.ledger.bytes() + events
+        EMPTY_BYTES
+            + self.dedup.bytes()
+            + self.lines.bytes()
+            + self.timed_ids.bytes()
+            + self.ledger.bytes()
+            + events
     }
 
     /// Returns the approximate memory that the hot state takes, or would take if it were loaded.

@@ -3,7 +3,10 @@
 //! Every copy of an order is an event of its visit, but only one has the order's revenue, items and goals. A further copy
 //! can change that event or turn it into a repeat, so the visits do not depend on the order of arrival.
 
-use ringtail_proto::{EventExtras, HourStart, Revenue, RowReader, UnixMillis, Verdict};
+use ringtail_proto::{
+    EventExtras, EventFlags, EventRole, HourStart, OrderStatus, Revenue, RowReader, UnixMillis,
+    Verdict,
+};
 
 use super::{
     error::StateError, event_fields::EventFields, hour_cache::HourCache, site_state::SiteState,
@@ -11,114 +14,186 @@ use super::{
 use crate::{
     Money, Sale, SaleOrigin, ValueId,
     interner::Interner,
-    ledger::{OrderEvent, SenderKind, key_of, order_mark},
+    ledger::{CopyStatus, OrderEvent, OrderInput, SenderKind, Statement, key_of, order_mark},
     visit::{
-        applied_event::AppliedEvent, event_kind::EventKind, event_list::ListedEvent,
-        extras::item_text, hit_sum::HitKind,
+        attendance::absent_id, event_kind::EventKind, event_list::ListedEvent, extras::item_text,
+        hit_sum::HitKind,
     },
 };
 
-/// The name under which the further copies of an order are counted.
-const REPEAT_NAME: &str = "repeated_order";
+/// The new status of one copy of an order.
+pub(super) struct CopyChange {
+    copy: SaleOrigin,
+    status: CopyStatus,
+    /// Whether the event keeps its original name and goals, so that it can represent the order later. That
+    /// requires feature level 9.
+    is_reversible: bool,
+}
 
-/// A change to the event that has represented an order so far.
-pub(super) struct OrderUpdate {
-    origin: SaleOrigin,
-    /// The order as it is now. If it has another origin, the event becomes a repeat.
-    order: Sale,
+/// The result of adding an event to the ledger.
+pub(super) struct LedgerEffect {
+    pub(super) verdict: Verdict,
+    /// Set if the event is a copy of an order.
+    pub(super) own_copy: Option<CopyChange>,
 }
 
 impl SiteState {
-    pub(super) fn add_refund(
-        &mut self,
-        event: &EventFields<'_>,
-        extras: &EventExtras,
+    /// Returns true if an event came with a key and its order does not have it yet. Such an event counts although its id
+    /// is known, because anyone can send an event whose id is the next order number.
+    pub(super) fn is_new_keyed_sale(
+        &self,
+        event: Option<EventFields<'_>>,
         rows: &dyn RowReader,
-    ) -> Result<Verdict, StateError> {
-        let (id, refund) = (&extras.order_id, order_event(event, extras));
-        self.ledger_mut()
-            .change_order(key_of(id.as_bytes()), rows, |order| {
-                order.add_refund(id, refund)
-            })
+    ) -> Result<bool, StateError> {
+        let Some((id, input)) = event
+            .as_ref()
+            .and_then(|event| self.order_input(event, event.role()))
+        else {
+            return Ok(false);
+        };
+        Ok(input.event().is_trusted
+            && !self
+                .ledger
+                .find_order(id, rows)?
+                .1
+                .has_keyed_copy_of(&input))
     }
 
-    /// Adds a copy of an order to the ledger, and marks its event as either the order or a repeat. Returns the resulting
-    /// change to an earlier copy.
-    pub(super) fn add_order(
+    /// Adds an event to its order if it has one, and appends the resulting changes of the order's earlier copies.
+    pub(super) fn add_to_ledger(
         &mut self,
-        fields: &EventFields<'_>,
-        extras: &EventExtras,
-        event: &mut AppliedEvent,
+        event: &EventFields<'_>,
+        role: EventRole,
+        changes: &mut Vec<CopyChange>,
         rows: &dyn RowReader,
-    ) -> Result<Option<OrderUpdate>, StateError> {
-        let (id, copy) = (&extras.order_id, order_event(fields, extras));
-        let (before, after) =
+    ) -> Result<LedgerEffect, StateError> {
+        let Some((id, input)) = self.order_input(event, role) else {
+            return Ok(LedgerEffect {
+                verdict: Verdict::Accepted,
+                own_copy: None,
+            });
+        };
+        let own = input.event().origin();
+        let is_reversible =
+            EventFlags(event.flags).is_level_9() || self.ledger.find_order(id, rows)?.1.is_record();
+        let outcome = if is_reversible {
+            self.ledger_mut().add_to_record(id, input, rows)?
+        } else {
             self.ledger_mut()
                 .change_order(key_of(id.as_bytes()), rows, |order| {
-                    let before = order.placed();
-                    order.add_copy(id, copy);
-                    (before, order.placed())
-                })?;
-        let order = after.expect("the order has a copy");
-        let origin = before.as_ref().and_then(|before| before.origin);
-        if origin == order.origin {
-            make_repeat(
-                event.kind,
-                &mut event.name,
-                &mut event.details,
-                &mut self.interner,
-            )
-        } else {
-            event.details = with_order(event.details, &order, &mut self.interner)
+                    order.add_before_level_9(id, input)
+                })?
+        };
+        let change = |(copy, status)| CopyChange {
+            copy,
+            status,
+            is_reversible,
+        };
+        changes.extend(outcome.changed_copies().map(change));
+        Ok(LedgerEffect {
+            verdict: outcome.verdict,
+            own_copy: (role == EventRole::Order).then(|| change((own, outcome.new_copy(own)))),
+        })
+    }
+
+    /// Returns the order id of an event and its effect on that order.
+    fn order_input<'e>(
+        &self,
+        fields: &'e EventFields<'_>,
+        role: EventRole,
+    ) -> Option<(&'e str, OrderInput)> {
+        let extras = fields
+            .extras
+            .as_ref()
+            .filter(|_| !matches!(role, EventRole::Plain | EventRole::Identify))?;
+        let (mut event, mut details) = (
+            order_event(fields, extras),
+            extras.order.as_deref().cloned(),
+        );
+        if role == EventRole::Refund {
+            if details.is_some_and(|it| it.is_relayed) {
+                event.sender = SenderKind::Relay;
+            }
+            return Some((&extras.order_id, OrderInput::Refund(event)));
         }
-        let is_changed = before.is_some_and(|before| before != order);
-        Ok(origin
-            .filter(|_| is_changed)
-            .map(|origin| OrderUpdate { origin, order }))
+        if role == EventRole::Mention {
+            if EventRole::is_cancellation(fields.name) {
+                details
+                    .get_or_insert_default()
+                    .status
+                    .get_or_insert(OrderStatus::Cancelled);
+            }
+            details.as_ref()?;
+            (event.amount, event.rate, event.items) = (None, None, Vec::new());
+        }
+        let details = details.unwrap_or_default();
+        let is_from_file =
+            EventFlags(fields.flags).is_from_event_file() && !details.document.is_empty();
+        let statement = Statement {
+            placed_ms: (role == EventRole::Order).then_some(event.time_ms),
+            event,
+            order_id: extras.order_id.clone(),
+            name: String::from_utf8_lossy(fields.name).into_owned(),
+            is_counted: role == EventRole::Order,
+            imported_ms: is_from_file.then_some(self.leader_time.0),
+            details,
+        };
+        Some((&extras.order_id, OrderInput::Statement(Box::new(statement))))
     }
 
     /// Changes earlier copies of orders in their visits.
     pub(super) fn update_orders(
         &mut self,
-        updates: &[OrderUpdate],
+        updates: &[CopyChange],
         rows: &dyn RowReader,
     ) -> Result<(), StateError> {
         if updates.is_empty() {
             return Ok(());
         }
+        self.load_hot_state(rows)?;
         // Every replica must see the same visits, whenever its last checkpoint was.
         self.merge_late(rows)?;
         let mut store = HourCache::new(rows);
-        for OrderUpdate { origin, order } in updates {
-            self.load_run_of(origin.visitor.0, origin.time.0, &mut store)?;
-            self.update_listed_order(*origin, order);
+        for update in updates {
+            let SaleOrigin { visitor, time, .. } = update.copy;
+            for visitor in [visitor.0, absent_id(visitor.0)] {
+                self.load_run_of(visitor, time.0, &mut store)?;
+                if self.update_listed_order(visitor, update).is_some() {
+                    break;
+                }
+            }
         }
         Ok(())
     }
 
     /// Returns `None` if no run in memory lists the event.
-    fn update_listed_order(&mut self, origin: SaleOrigin, order: &Sale) -> Option<()> {
+    fn update_listed_order(&mut self, visitor: u64, update: &CopyChange) -> Option<()> {
+        let origin = update.copy;
         let hour = self.settings.zone.hour_of(origin.time);
         let interner = &mut self.interner;
         let mark = interner.text(&origin.mark.to_string());
-        let run = self.runs.containing_mut(origin.visitor.0, origin.time.0)?;
+        let run = self.runs.containing_mut(visitor, origin.time.0)?;
         let is_origin = |event: &&ListedEvent| {
             let details = interner.values().details(event.details);
             UnixMillis(hour.0 + i64::from(event.offset_ms)) == origin.time
-                && details.is_some_and(|details| details.values_of(HitKind::ORDER).eq([mark]))
+                && details.is_some_and(|details| {
+                    details
+                        .values_of(HitKind::ORDER)
+                        .chain(details.values_of(HitKind::COPY))
+                        .eq([mark])
+                })
         };
         let old = *run.segment(hour)?.list.events().iter().find(is_origin)?;
         let (segment, mut new) = (run.segment_mut(hour)?, old);
-        let is_still_origin = order.origin == Some(origin);
-        match segment.sums {
-            None if is_still_origin => new.details = with_order(new.details, order, interner),
-            None => make_repeat(new.kind, &mut new.name, &mut new.details, interner),
+        if segment.sums.is_none() {
+            update.apply(new.kind, &mut new.name, &mut new.details, interner);
+        } else {
             // The sums of a segment with too many events to list cannot be reduced, so the event keeps its revenue.
-            Some(_) if is_still_origin => {}
-            Some(_) => {
-                new.details =
-                    interner.change_details(new.details, |details| details.remove(HitKind::ORDER))
-            }
+            new.details = interner.change_details(new.details, |details| match update.status {
+                CopyStatus::Order(_) => details.change_kind(HitKind::COPY, HitKind::ORDER),
+                _ if update.is_reversible => details.change_kind(HitKind::ORDER, HitKind::COPY),
+                _ => details.remove(HitKind::ORDER),
+            });
         }
         segment.list.replace(old, new);
         let hot_from = self.hot_from.unwrap_or(HourStart(i64::MIN));
@@ -156,33 +231,60 @@ fn with_order(details: ValueId, order: &Sale, interner: &mut Interner) -> ValueI
             amount_micros: amount.amount_micros,
             events: 1,
         });
-        details.remove(HitKind::ITEM);
-        details.remove(HitKind::ORDER);
         for (kind, value) in values {
             details.add(kind, value);
         }
     })
 }
 
-/// Removes the order from an event. A page view remains a page view and keeps its goals.
-fn make_repeat(
-    kind: EventKind,
-    name: &mut ValueId,
-    details: &mut ValueId,
-    interner: &mut Interner,
-) {
-    let is_renamed = kind != EventKind::Pageview;
-    if is_renamed {
-        *name = interner.text(REPEAT_NAME);
-    }
-    *details = interner.change_details(*details, |details| {
-        details.revenue = None;
-        details.remove(HitKind::ORDER);
-        details.remove(HitKind::ITEM);
-        if is_renamed {
-            details.remove(HitKind::GOAL);
+impl CopyChange {
+    /// Gives an event the name, the goals and the revenue of its status. A page view keeps its name and its goals.
+    pub(super) fn apply(
+        &self,
+        kind: EventKind,
+        name: &mut ValueId,
+        details: &mut ValueId,
+        interner: &mut Interner,
+    ) {
+        *details = interner.change_details(*details, |details| {
+            *name = details
+                .values_of(HitKind::FORMER_NAME)
+                .next()
+                .unwrap_or(*name);
+            details.change_kind(HitKind::FORMER_GOAL, HitKind::GOAL);
+            details.revenue = None;
+            for kind in [
+                HitKind::FORMER_NAME,
+                HitKind::COPY,
+                HitKind::ORDER,
+                HitKind::ITEM,
+            ] {
+                details.remove(kind);
+            }
+        });
+        if let CopyStatus::Order(order) = &self.status {
+            *details = with_order(*details, order, interner);
+            return;
         }
-    });
+        let new_name = self.status.name().filter(|_| kind != EventKind::Pageview);
+        let former_name = new_name.map(|new_name| std::mem::replace(name, interner.text(new_name)));
+        let mark = self
+            .is_reversible
+            .then(|| interner.text(&self.copy.mark.to_string()));
+        *details = interner.change_details(*details, |details| {
+            match former_name {
+                Some(former_name) if self.is_reversible => {
+                    details.add(HitKind::FORMER_NAME, former_name);
+                    details.change_kind(HitKind::GOAL, HitKind::FORMER_GOAL);
+                }
+                Some(_) => details.remove(HitKind::GOAL),
+                None => {}
+            }
+            if let Some(mark) = mark {
+                details.add(HitKind::COPY, mark);
+            }
+        });
+    }
 }
 
 fn order_event(event: &EventFields<'_>, extras: &EventExtras) -> OrderEvent {

@@ -1,11 +1,14 @@
 //! The linking of visitors to users.
 
-use ringtail_proto::{EventFlags, EventRole, RowReader, is_placeholder_user};
+use ringtail_proto::{
+    EventFlags, EventRole, Presence, RowReader, is_placeholder_before_level_9, is_placeholder_id,
+};
 
 use super::{error::StateError, event_fields::EventFields, site_state::SiteState};
 use crate::{
-    ledger::{UserEvent, key_of},
+    ledger::{UserEvent, VisitorKind, key_of},
     visit::applied_event::AppliedEvent,
+    zone::MINUTE_MS,
 };
 
 impl SiteState {
@@ -15,26 +18,57 @@ impl SiteState {
         event: &EventFields<'_>,
         rows: &dyn RowReader,
     ) -> Result<(), StateError> {
-        if is_placeholder_user(event.user_id) {
+        let flags = EventFlags(event.flags);
+        let is_placeholder = if flags.is_level_9() {
+            is_placeholder_id
+        } else {
+            is_placeholder_before_level_9
+        };
+        if is_placeholder(event.user_id) {
             return Ok(());
         }
-        let flags = EventFlags(event.flags);
+        let (user, is_absent) = (key_of(event.user_id), event.presence() == Presence::Absent);
+        let kind = match (flags.has_lasting_visitor(), flags.follows_user()) {
+            (false, _) => VisitorKind::Daily,
+            (true, _) if !flags.is_level_9() || is_absent => VisitorKind::Lasting,
+            (true, false) => VisitorKind::Device,
+            (true, true) if event.has_device() => VisitorKind::UserOnDevice,
+            (true, true) => VisitorKind::Lasting,
+        };
+        let mut is_doubtful = false;
+        // An id that stands for the user is not a device.
+        if flags.is_level_9()
+            && !is_absent
+            && !(flags.follows_user() && flags.has_lasting_visitor())
+        {
+            let visitor = self.ledger_mut().visitor_mut(event.visitor, rows)?;
+            visitor.record(user, event.time_ms);
+            is_doubtful = flags.has_unverified_user() && visitor.is_crowded(event.time_ms);
+        }
         let user_event = |visitor| UserEvent {
             time_ms: event.time_ms,
             visitor,
-            is_lasting: flags.has_lasting_visitor(),
+            kind,
         };
         let mut joins = Vec::new();
-        let person = self.ledger_mut().person_mut(key_of(event.user_id), rows)?;
-        person.link(user_event(event.visitor), &mut joins);
+        let person = self.ledger_mut().person_mut(user, rows)?;
+        person.link(user_event(event.visitor), is_doubtful, &mut joins);
         if event.visitor_previous != 0 {
-            person.link(user_event(event.visitor_previous), &mut joins);
+            person.link(user_event(event.visitor_previous), is_doubtful, &mut joins);
         }
-        if flags.follows_user() && event.role() != EventRole::Identify {
+        if flags.follows_user() && !is_absent && !is_doubtful && event.role() != EventRole::Identify
+        {
             person.add_event_without_device(user_event(event.visitor), &mut joins);
         }
         joins.retain(|join| join.event.time_ms >= self.expiry.applied.closed_before.0);
         for join in joins {
+            if join.replaces_visitor {
+                // Other users may have the device too. The start of the minute does not depend on the order of arrival.
+                let time_ms = join.event.time_ms - join.event.time_ms.rem_euclid(MINUTE_MS);
+                self.ledger_mut()
+                    .visitor_mut(join.visitor, rows)?
+                    .record(user, time_ms);
+            }
             self.load_hot_state(rows)?;
             self.accept(AppliedEvent::from_join(join));
         }

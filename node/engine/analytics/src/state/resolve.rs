@@ -1,7 +1,8 @@
 //! Conversion of an event into an applied event: the choice of its time, and the interning of its values.
 
 use ringtail_proto::{
-    DropReason, EVENT_AGE_HOURS_MAX, EventFlags, UnixMillis, stored::StoredEvent,
+    DropReason, EVENT_AGE_HOURS_MAX, EventFlags, EventRole, QUEUED_DAYS_MAX, UnixMillis,
+    stored::StoredEvent,
 };
 
 use super::{
@@ -9,13 +10,15 @@ use super::{
     event_fields::{ENGAGEMENT, EventFields},
 };
 use crate::{
-    AppliedSettings, Money, NO_VALUE, ValueId,
+    AppliedSettings, DAY_MS, Money, NO_VALUE, ValueId,
     goal::GoalRules,
     interner::Interner,
     visit::{
         applied_event::AppliedEvent,
+        attendance::{Attendance, absent_id},
         details::{Detail, Details},
         event_kind::EventKind,
+        extras::{campaign_text, rate_text},
         hit_sum::HitKind,
     },
 };
@@ -85,7 +88,12 @@ pub(crate) fn decide_time(
         return Err(DropReason::AbsurdTime);
     }
     let time_ms = effective_time(event, leader_time);
-    if !is_import && time_ms < leader_time.0.saturating_sub(BEHIND_MS_MAX) {
+    let behind_ms_max = if EventFlags(event.flags).has_own_time() {
+        QUEUED_DAYS_MAX * DAY_MS
+    } else {
+        BEHIND_MS_MAX
+    };
+    if !is_import && time_ms < leader_time.0.saturating_sub(behind_ms_max) {
         return Err(DropReason::TooLate);
     }
     Ok(time_ms)
@@ -109,16 +117,26 @@ pub(super) fn resolve(
 ) -> AppliedEvent {
     let (name, page, time_ms) = (event.name, event.page, event.time_ms);
     let flags = EventFlags(event.flags);
-    let revenue = event.revenue.map(|(currency, amount_micros)| Money {
-        currency,
-        amount_micros,
-        events: u32::from(flags.is_level_5()),
-    });
+    let (role, presence) = (event.role(), event.presence());
+    let attendance = Attendance::from(presence);
+    let level_9_extras = event.extras.as_ref().filter(|_| flags.is_level_9());
+    let sent_name = level_9_extras
+        .map(|extras| &extras.sent_name)
+        .filter(|name| !name.is_empty());
+    let revenue =
+        event
+            .revenue
+            .filter(|_| role != EventRole::Mention)
+            .map(|(currency, amount_micros)| Money {
+                currency,
+                amount_micros,
+                events: u32::from(flags.is_level_5()),
+            });
     let kind = match name {
         b"pageview" => EventKind::Pageview,
         ENGAGEMENT => EventKind::Engagement,
         _ => EventKind::Custom {
-            is_interactive: flags.is_interactive(),
+            is_interactive: presence.is_interactive(),
         },
     };
     let mut details = Details {
@@ -137,7 +155,10 @@ pub(super) fn resolve(
             } else {
                 GoalRules::Literal
             };
-            for goal in settings.goals_met(&name, &page, UnixMillis(time_ms), rules) {
+            let names = std::iter::once(&*name).chain(sent_name.map(String::as_str));
+            for goal in
+                names.flat_map(|name| settings.goals_met(name, &page, UnixMillis(time_ms), rules))
+            {
                 details.add(HitKind::GOAL, interner.text(&goal.id.to_string()));
             }
         }
@@ -165,6 +186,29 @@ pub(super) fn resolve(
     if let Some(extras) = &event.extras {
         details.add_extras(extras, kind, interner);
     }
+    if let Some(name) = sent_name {
+        details.add(HitKind::SENT_NAME, interner.text(name));
+    }
+    if let Some(rate) = level_9_extras
+        .and_then(|extras| extras.rate.as_ref())
+        .filter(|_| role == EventRole::Plain)
+    {
+        details.add(HitKind::RATE, interner.text(&rate_text(rate)));
+    }
+    if flags.is_level_9()
+        && kind != EventKind::Engagement
+        && attendance == Attendance::Present
+        && event.has_campaign()
+    {
+        details.add(
+            HitKind::CAMPAIGN,
+            interner.text(&campaign_text(event.acquisition)),
+        );
+    }
+    let [visitor, visitor_previous] = match attendance {
+        Attendance::Absent => [absent_id(event.visitor), 0],
+        Attendance::Present | Attendance::Remote => [event.visitor, event.visitor_previous],
+    };
     let meets_goal = details
         .values
         .iter()
@@ -173,15 +217,18 @@ pub(super) fn resolve(
         && flags.is_level_5()
         && (meets_goal || revenue.is_some())
         && kind != EventKind::Engagement
+        && attendance != Attendance::Absent
         && event.has_no_source();
     let [client, geo, acquisition] = event.positions;
     AppliedEvent {
         time_ms,
         begins_ms: event.begins_ms(),
         id: event.id,
-        visitor: event.visitor,
-        visitor_previous: event.visitor_previous,
+        visitor,
+        visitor_previous,
         kind,
+        attendance,
+        knows: event.knows(),
         name: interner.text_bytes(name),
         page: interner.text_bytes(page),
         hostname: interner.text_bytes(event.hostname),

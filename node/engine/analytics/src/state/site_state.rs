@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     AppliedSettings, Zone,
-    dedup::{Dedup, ImportedLines},
+    dedup::{Dedup, ImportedLines, TimedIds},
     interner::Interner,
     ledger::Ledger,
     visit::applied_event::AppliedEvent,
@@ -57,6 +57,7 @@ pub struct SiteState {
     pub(super) incomplete_since: Option<LogIndex>,
     pub(super) dedup: Dedup,
     pub(super) lines: ImportedLines,
+    pub(super) timed_ids: TimedIds,
     pub(super) ledger: Arc<Ledger>,
     pub(super) imports: Arc<Imports>,
     pub(super) dropped: Arc<BTreeMap<u8, u64>>,
@@ -104,6 +105,7 @@ impl SiteState {
             incomplete_since: None,
             dedup: Dedup::default(),
             lines: ImportedLines::default(),
+            timed_ids: TimedIds::default(),
             ledger: Arc::default(),
             imports: Arc::default(),
             dropped: Arc::default(),
@@ -164,6 +166,12 @@ impl SiteState {
     #[must_use]
     pub fn pending_late(&self) -> usize {
         self.late.len()
+    }
+
+    /// Returns whether reports lack the effect of an accepted event until the next checkpoint.
+    #[must_use]
+    pub const fn is_incomplete(&self) -> bool {
+        self.incomplete_since.is_some()
     }
 
     /// Returns whether a checkpoint is due now, because the late event list, the ledger, the journal or the dictionary

@@ -149,7 +149,11 @@ fn visit_row(
         SiteRow::HourRollup(hour) if hour < expired_before => {
             visit(Item::Totals(hash_of(&[&hour.0.to_le_bytes(), bytes])));
         }
-        SiteRow::Sales(_) | SiteRow::Order(_) | SiteRow::Person(_) => {
+        SiteRow::Sales(_)
+        | SiteRow::Order(_)
+        | SiteRow::Person(_)
+        | SiteRow::Visitor(_)
+        | SiteRow::ExpiredSales(_) => {
             visit(Item::Totals(hash_of(&[bytes])));
         }
         SiteRow::ImportedTotals(date, number) => {

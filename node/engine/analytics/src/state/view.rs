@@ -5,8 +5,8 @@ mod hot_hours;
 use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
 
 use ringtail_proto::{
-    DropReason, EventId, HourStart, LogIndex, RowReader, SiteId, SiteRow, Text, UnixMillis,
-    VisitorId,
+    DropReason, EventFlags, EventId, HourStart, LogIndex, RowReader, SiteId, SiteRow, Text,
+    UnixMillis, VisitorId,
 };
 
 use super::{
@@ -43,6 +43,8 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct SiteView {
     site: SiteId,
+    /// The flags that the rules of the generation set on all events.
+    flags: u32,
     index: LogIndex,
     leader_time: UnixMillis,
     settings: Arc<AppliedSettings>,
@@ -97,6 +99,7 @@ impl SiteState {
         let hot_from = self.hot_from.unwrap_or(HourStart(i64::MIN));
         SiteView {
             site: self.site,
+            flags: self.flags,
             index: self.index,
             leader_time: self.leader_time,
             settings: self.settings.clone(),
@@ -129,6 +132,12 @@ impl SiteView {
     #[must_use]
     pub const fn site(&self) -> SiteId {
         self.site
+    }
+
+    /// Returns the flags with which this generation counts an event.
+    #[must_use]
+    pub const fn flags_of(&self, event: EventFlags) -> EventFlags {
+        event.with_rules(self.flags)
     }
 
     /// Returns the erasures that changed this generation in place.

@@ -3,7 +3,7 @@
 use ringtail_proto::{HourStart, UnixMillis};
 use smallvec::SmallVec;
 
-use super::{event_kind::EventKind, event_list::ListedEvent};
+use super::{attendance::Attendance, event_kind::EventKind, event_list::ListedEvent};
 use crate::{NO_VALUE, ValueId, Zone, ledger::Join};
 
 /// An accepted event.
@@ -19,6 +19,9 @@ pub(crate) struct AppliedEvent {
     /// The visitor id under the previous day's salt, or 0 if there is none.
     pub(crate) visitor_previous: u64,
     pub(crate) kind: EventKind,
+    pub(crate) attendance: Attendance,
+    /// Whether the event knows the client, the location and the acquisition of its visit.
+    pub(crate) knows: [bool; 3],
     pub(crate) name: ValueId,
     pub(crate) page: ValueId,
     pub(crate) hostname: ValueId,
@@ -41,15 +44,23 @@ pub(crate) struct AppliedEvent {
 
 impl AppliedEvent {
     /// Creates a placeholder that only adds a visitor id to the run of an accepted event. It has that event's time and
-    /// sorts after it, so it changes nothing else, whichever of the two reaches the run first.
+    /// sorts after it, so it changes nothing else, whichever of the two reaches the run first. If it replaces the event's
+    /// visitor, it sorts before the event instead, because a visit is attributed to the visitor of its first event.
     pub(crate) const fn from_join(join: Join) -> Self {
+        let (id, visitor, visitor_previous) = if join.replaces_visitor {
+            (0, join.visitor, join.event.visitor)
+        } else {
+            (u64::MAX, join.event.visitor, join.visitor)
+        };
         Self {
             time_ms: join.event.time_ms,
             begins_ms: join.event.time_ms,
-            id: u64::MAX,
-            visitor: join.event.visitor,
-            visitor_previous: join.visitor,
+            id,
+            visitor,
+            visitor_previous,
             kind: EventKind::Engagement,
+            attendance: Attendance::Present,
+            knows: [false; 3],
             name: NO_VALUE,
             page: NO_VALUE,
             hostname: NO_VALUE,

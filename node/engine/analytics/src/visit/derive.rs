@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::{
+    attendance::Attendance,
     event_run::EventRun,
     hit_sum::{HitKind, HitSelection, HitSum},
     origin::Origin,
@@ -74,10 +75,28 @@ pub(crate) struct VisitFacts {
     pub(crate) acquisition: ValueId,
     pub(crate) entry_page: ValueId,
     pub(crate) exit_page: ValueId,
-    /// Present in the hour in which the visit starts.
-    pub(crate) start: Option<StartFacts>,
+    pub(crate) start: VisitStart,
     /// Sorted by (dimension, value), like the segment's hits.
     pub(crate) hits: SmallVec<[HitFacts; 4]>,
+}
+
+/// The hour in which a visit starts. Rows store the first two variants like an `Option`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum VisitStart {
+    OtherHour,
+    ThisHour(StartFacts),
+    /// Nobody is present at any of the events, so they count without a visit or a visitor.
+    Never,
+}
+
+impl VisitStart {
+    /// Returns the totals of the visit if it starts in this hour.
+    pub(crate) fn totals(self) -> Option<VisitTotals> {
+        match self {
+            Self::ThisHour(facts) => Some(facts.into()),
+            Self::OtherHour | Self::Never => None,
+        }
+    }
 }
 
 /// The totals of a visit, recorded in the hour in which it starts.
@@ -195,10 +214,33 @@ impl<'a> Visit<'a> {
         }
     }
 
-    /// Returns the event that supplies the visit's attributes, or `None` if the visit has only engagement events and
+    /// Returns the first event of the visit, or `None` if the visit has only engagement events and
     /// does not count.
     pub(crate) fn origin(&self) -> Option<Origin> {
         self.segments.iter().find_map(|segment| segment.origin)
+    }
+
+    /// Returns the client, the location and the acquisition, each from the first hour that knows it.
+    pub(crate) fn attributes(&self) -> Option<[ValueId; 3]> {
+        let first = self.origin()?;
+        let [client, geo, acquisition] = std::array::from_fn(|index| {
+            let mut origins = self
+                .segments
+                .iter()
+                .filter_map(|segment| segment.origin.as_ref());
+            origins
+                .find(|origin| origin.knows().get(index) == Some(&true))
+                .unwrap_or(&first)
+        });
+        Some([client.client, geo.geo, acquisition.acquisition()])
+    }
+
+    fn is_attended(&self) -> bool {
+        let mut origins = self
+            .segments
+            .iter()
+            .filter_map(|segment| segment.origin.as_ref());
+        origins.any(|origin| origin.provenance.attendance == Attendance::Present)
     }
 
     /// Computes the visit's sums, with the selected hits.
@@ -250,17 +292,23 @@ impl<'a> SummedVisit<'a> {
     pub(crate) fn facts(&self, position: usize) -> Option<VisitFacts> {
         let visit = &self.visit;
         let segment = visit.segments.get(position)?;
-        let origin = visit.origin()?;
-        let is_start = segment.origin == Some(origin);
+        let [client, geo, acquisition] = visit.attributes()?;
+        let start = if !visit.is_attended() {
+            VisitStart::Never
+        } else if segment.origin == visit.origin() {
+            VisitStart::ThisHour(self.totals()?)
+        } else {
+            VisitStart::OtherHour
+        };
         let page = |view: Option<PageView>| view.map_or(NO_VALUE, |view| view.page);
         Some(VisitFacts {
             visitor: visit.visitor,
-            client: origin.client,
-            geo: origin.geo,
-            acquisition: origin.acquisition(),
+            client,
+            geo,
+            acquisition,
             entry_page: page(self.views.entry),
             exit_page: page(self.views.exit),
-            start: if is_start { self.totals() } else { None },
+            start,
             hits: self.hit_facts(position).collect(),
         })
     }

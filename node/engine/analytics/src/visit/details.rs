@@ -44,6 +44,12 @@ impl Details {
         self.values.retain(|detail| detail.kind != kind);
     }
 
+    pub(crate) fn change_kind(&mut self, from: HitKind, to: HitKind) {
+        for detail in self.values.iter_mut().filter(|detail| detail.kind == from) {
+            detail.kind = to;
+        }
+    }
+
     /// Returns the ids of the values of one kind.
     #[inline]
     pub fn values_of(&self, kind: HitKind) -> impl Iterator<Item = ValueId> {

@@ -187,6 +187,8 @@ mod tests {
                     id,
                     visitor,
                     visitor_previous: previous,
+                    attendance: crate::block::Attendance::Present,
+                    knows: [true; 3],
                     kind,
                     name: value,
                     page: value + 10,

@@ -1,9 +1,9 @@
 //! The representation of an event's extras in its details.
 
-use ringtail_proto::{EventExtras, EventItem};
+use ringtail_proto::{Acquisition, EventExtras, EventItem, EventRate};
 
 use super::{details::Details, event_kind::EventKind, hit_sum::HitKind};
-use crate::interner::Interner;
+use crate::{Dimension, interner::Interner};
 
 /// The ASCII unit separator, which divides the fields of an item.
 const SEPARATOR: &str = "\u{1f}";
@@ -78,4 +78,44 @@ pub fn item_field(text: &str, field: ItemField) -> &str {
     text.split(SEPARATOR)
         .nth(field as usize)
         .unwrap_or_default()
+}
+
+/// The dimensions of a campaign's fields, in the order of [`Acquisition`].
+pub const CAMPAIGN_DIMENSIONS: [Dimension; Acquisition::LEN] = [
+    Dimension::Referrer,
+    Dimension::Source,
+    Dimension::Channel,
+    Dimension::UtmSource,
+    Dimension::UtmMedium,
+    Dimension::UtmCampaign,
+    Dimension::UtmContent,
+    Dimension::UtmTerm,
+];
+
+/// Joins the fields of an acquisition into one dictionary value.
+pub(crate) fn campaign_text(fields: [&[u8]; Acquisition::LEN]) -> String {
+    fields
+        .map(|field| String::from_utf8_lossy(field).replace(SEPARATOR, " "))
+        .join(SEPARATOR)
+}
+
+/// Returns one field of the dictionary value of a campaign, or `None` if the dimension does not describe campaigns.
+#[must_use]
+pub fn campaign_field(text: &str, dimension: Dimension) -> Option<&str> {
+    text.split(SEPARATOR)
+        .nth(CAMPAIGN_DIMENSIONS.iter().position(|it| *it == dimension)?)
+}
+
+pub(crate) fn rate_text(rate: &EventRate) -> String {
+    format!("{}{SEPARATOR}{}", rate.currency, rate.nanos)
+}
+
+/// Reads the dictionary value of an exchange rate.
+#[must_use]
+pub fn parse_rate(text: &str) -> Option<EventRate> {
+    let (currency, nanos) = text.split_once(SEPARATOR)?;
+    Some(EventRate {
+        currency: currency.to_owned(),
+        nanos: nanos.parse().ok()?,
+    })
 }

@@ -29,6 +29,18 @@ impl HitKind {
     pub const LASTING: Self = Self(68);
     /// LCP, INP and CLS as decimal integers.
     pub const WEB_VITALS: [Self; 3] = [Self(69), Self(70), Self(71)];
+    /// The campaign that the event came from, whose fields [`campaign_field`](super::extras::campaign_field) reads.
+    pub const CAMPAIGN: Self = Self(72);
+    /// The name that the sender gave a shop event.
+    pub const SENT_NAME: Self = Self(73);
+    /// The sender's exchange rate for revenue that is not an order. See [`parse_rate`](super::extras::parse_rate).
+    pub const RATE: Self = Self(74);
+    /// The mark of a copy of an order that does not represent the order.
+    pub(crate) const COPY: Self = Self(75);
+    /// The name of a copy of an order before it was renamed. It gets the name back if the order changes again.
+    pub const FORMER_NAME: Self = Self(76);
+    /// A goal that such a copy met.
+    pub(crate) const FORMER_GOAL: Self = Self(77);
 
     pub(crate) const fn has_cells(self) -> bool {
         self.0 < Self::UNCOUNTED.0
@@ -40,7 +52,10 @@ impl HitKind {
 
     /// Returns true for the extras that hold arbitrary text, which are subject to the cap on an hour's values.
     pub(crate) const fn is_capped_extra(self) -> bool {
-        matches!(self, Self::TITLE | Self::SEARCH_TERM | Self::ITEM)
+        matches!(
+            self,
+            Self::TITLE | Self::SEARCH_TERM | Self::ITEM | Self::CAMPAIGN
+        )
     }
 
     pub(crate) const fn property(slot: u8) -> Self {

@@ -5,6 +5,7 @@
 //! segments, so a late event that joins, extends or bridges runs needs nothing undone: merging is a union of lists.
 
 pub(crate) mod applied_event;
+pub(crate) mod attendance;
 pub(crate) mod derive;
 pub(crate) mod details;
 pub(crate) mod event_kind;

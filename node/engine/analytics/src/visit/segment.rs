@@ -13,7 +13,7 @@ use super::{
     origin::Origin,
     remap::Remap,
     sums::{EventSums, SegmentSums},
-    views::{self, EntryExitViews, earlier},
+    views::{self, EntryExitViews},
 };
 use crate::Values;
 
@@ -26,7 +26,7 @@ pub(crate) struct VisitSegment {
     pub(crate) first: FirstEvent,
     /// The time of the latest event of any kind.
     pub(crate) last_ms: i64,
-    /// The earliest non-engagement event, which supplies the visit's attributes.
+    /// The earliest non-engagement event, with the attributes of the visit.
     pub(crate) origin: Option<Origin>,
     pub(crate) list: EventList,
     /// The sums over all events, or `None` if the list is complete.
@@ -74,7 +74,7 @@ impl VisitSegment {
             return;
         }
         if event.kind != EventKind::Engagement {
-            self.origin = earlier(self.origin, Some(Origin::from_event(event)));
+            self.origin = Origin::merge(self.origin, Some(Origin::from_event(event)), values);
         }
         let listed = event.to_listed(self.hour);
         let stays_complete = event.is_listed && self.list.len() < LISTED_EVENTS_MAX;
@@ -102,7 +102,7 @@ impl VisitSegment {
     pub(crate) fn merge(&mut self, other: &Self, values: &Values) {
         self.first = self.first.min(other.first);
         self.last_ms = self.last_ms.max(other.last_ms);
-        self.origin = earlier(self.origin, other.origin);
+        self.origin = Origin::merge(self.origin, other.origin, values);
         let listed = self.list.len() + other.list.len();
         if other.sums.is_some() || listed > LISTED_EVENTS_MAX {
             self.ensure_sums(values);

@@ -67,6 +67,7 @@ fn file_is_parsed_into_the_expected_rule_set() {
     let whole = |text: &str| Pattern::Whole(text.to_owned());
     let expect = RuleSet {
         is_of_level_5: false,
+        is_of_level_9: false,
         from: None,
         bots: Some(BotRules {
             are: vec![

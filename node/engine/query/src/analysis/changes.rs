@@ -6,13 +6,15 @@ use ringtail_api_model::{
     ChangesResult, Metric, StatsFilter, StatsRequest,
 };
 use ringtail_proto::{CurrencyCode, UnixMillis};
-use ringtail_scan::{Cause, ChangeExplanation, ChangeQuery, PeriodFigures};
+use ringtail_scan::{Cause, ChangeExplanation, ChangeHistory, ChangeQuery, PeriodFigures};
 
 use super::{
+    change_history::EarlierComparisons,
     context::AnalysisContext,
     request::bounded,
     runner::Needs,
-    summary::{segment_name, summary},
+    sales_causes::SalesChange,
+    summary::{omitted_currencies, segment_name, summary},
     visit_metric::{by_visit, is_revenue_sum},
 };
 use crate::{
@@ -25,13 +27,36 @@ const BASELINE_PERIODS_MAX: usize = 8;
 impl AnalysisContext<'_> {
     pub(super) fn changes(&self, options: &ChangesOptions) -> Result<ChangesResult, QueryError> {
         let baseline = self.baseline_reports(options)?;
-        let found = self.explain_change(options, &baseline)?;
+        let before = self.earlier_periods(&baseline)?;
+        let mut history = self.earlier_comparisons(&before)?;
+        let found = match self.explain_change(options, &before, &history) {
+            // The earlier periods can be too large, or stored only as totals.
+            Err(QueryError::TooManyEvents | QueryError::Invalid(_))
+                if !history.pairs.is_empty() =>
+            {
+                history = EarlierComparisons::default();
+                self.explain_change(options, &before, &history)
+            }
+            found => found,
+        }?;
         let mut total = self.figures(found.total);
         let mut causes: Vec<_> = found
             .causes
             .iter()
             .map(|cause| self.describe_cause(cause))
             .collect::<Result<_, _>>()?;
+        let change = SalesChange {
+            before: &before,
+            history: &history,
+            total: &total,
+            currency: found.currency,
+        };
+        causes.extend(
+            self.product_cause(&change)?
+                .into_iter()
+                .chain(self.large_order_cause(&change)?),
+        );
+        causes.sort_by(|one, other| other.effect.abs().total_cmp(&one.effect.abs()));
         let mut volume_effect = found.volume_effect;
         if self.metric().aggregation() == Aggregation::Percentile {
             // The search used means. Its shares carry over to the percentiles.
@@ -64,7 +89,8 @@ impl AnalysisContext<'_> {
             causes,
         };
         Ok(ChangesResult {
-            summary: summary(&result, self.metric(), found.currency),
+            summary: summary(&result, self.metric(), found.currency)
+                + &omitted_currencies(&found.other_currencies),
             ..result
         })
     }
@@ -100,19 +126,9 @@ impl AnalysisContext<'_> {
             .collect())
     }
 
-    fn explain_change(
-        &self,
-        options: &ChangesOptions,
-        baseline: &[StatsRequest],
-    ) -> Result<ChangeExplanation, QueryError> {
-        let (plan, metric) = (&self.plan, self.metric());
-        let currency = match &options.currency {
-            None => None,
-            Some(code) => match CurrencyCode::parse(code.as_bytes()) {
-                None => return invalid("currency must be an ISO 4217 code such as USD"),
-                currency => currency.filter(|_| metric.is_money()),
-            },
-        };
+    /// Returns the periods whose mean is the earlier value.
+    fn earlier_periods(&self, baseline: &[StatsRequest]) -> Result<Vec<TimeRange>, QueryError> {
+        let plan = &self.plan;
         let mut before = Vec::from_iter(plan.comparison.as_ref().map(|span| span.range));
         for report in baseline {
             before.push(
@@ -128,6 +144,23 @@ impl AnalysisContext<'_> {
                 .range,
             );
         }
+        Ok(before)
+    }
+
+    fn explain_change(
+        &self,
+        options: &ChangesOptions,
+        before: &[TimeRange],
+        history: &EarlierComparisons,
+    ) -> Result<ChangeExplanation, QueryError> {
+        let (plan, metric) = (&self.plan, self.metric());
+        let currency = match &options.currency {
+            None => None,
+            Some(code) => match CurrencyCode::parse(code.as_bytes()) {
+                None => return invalid("currency must be an ISO 4217 code such as USD"),
+                currency => currency.filter(|_| metric.is_money()),
+            },
+        };
         let after = plan.main.range;
         let elapsed_ms =
             |range: &TimeRange| (range.end.min(plan.now).0 - range.start.0).max(1) as f64;
@@ -136,10 +169,10 @@ impl AnalysisContext<'_> {
         let selects_conversions =
             plan.filters.tests_field(&is_conversion_field) || plan.filters.has_done_goal();
         let mut needs = Needs {
-            links_users: metric == Metric::Users,
+            links_users: matches!(metric, Metric::Users | Metric::Buyers),
             ..Needs::period(&after)
         };
-        needs.periods.extend(&before);
+        needs.periods.extend(before.iter().chain(&history.periods));
         let mut found = self.run_with_counter(&needs, |analyzer, counter| {
             let query = ChangeQuery {
                 metric: by_visit(metric),
@@ -154,6 +187,14 @@ impl AnalysisContext<'_> {
                     .collect::<Result<_, _>>()?,
                 after: self.metric_period(&after, counter)?,
                 length_ratio,
+                history: ChangeHistory {
+                    periods: history
+                        .periods
+                        .iter()
+                        .map(|range| self.metric_period(range, counter))
+                        .collect::<Result<_, _>>()?,
+                    pairs: history.pairs.clone(),
+                },
             };
             analyzer
                 .explain_change(&query)
@@ -163,7 +204,7 @@ impl AnalysisContext<'_> {
             && found.causes.is_empty()
             && matches!(metric, Metric::Pageviews | Metric::Events)
         {
-            found.causes.extend(self.page_cause(&before, found.total)?);
+            found.causes.extend(self.page_cause(before, found.total)?);
         }
         Ok(found)
     }

@@ -6,6 +6,7 @@ use ringtail_api_model::{
     FilterOperator, FunnelExit, FunnelOptions, FunnelResult, FunnelRow, FunnelStep, StatsDimension,
     StatsFilter, SuggestedFunnel, SuggestionOptions,
 };
+use ringtail_proto::UnixMillis;
 use ringtail_scan::{
     Field, Filter, FunnelCell, FunnelCounts, FunnelQuery, Matcher, StepCounts, SuggestedStep,
     VisitStep,
@@ -75,6 +76,7 @@ impl AnalysisContext<'_> {
     ) -> Result<FunnelCounts, QueryError> {
         let query = FunnelQuery {
             period: range.millis(),
+            now_ms: self.plan.now.0,
             steps: parse_funnel(options, &self.goals)?,
             within_ms: options.within_seconds.map(|seconds| seconds as i64 * 1_000),
             is_consecutive: options.consecutive,
@@ -89,7 +91,10 @@ impl AnalysisContext<'_> {
         let needs = Needs {
             filters: &query.steps,
             grouping: query.grouping.as_ref(),
-            ..Needs::period(range)
+            ..Needs::period(&TimeRange {
+                end: UnixMillis(query.reach().end),
+                ..*range
+            })
         };
         self.run(&needs, |analyzer| analyzer.funnel(&query))
     }
@@ -148,7 +153,9 @@ fn describe_step(
             .filter(|all| **all > 0)
             .map(|all| 100.0 * visitors as f64 / *all as f64)
     };
-    let dropped = people.get(index + 1).map_or(0, |next| visitors - next);
+    let dropped = people
+        .get(index + 1)
+        .map_or(0, |next| visitors - next - counts.open);
     let stayed: u64 = counts.went_to.iter().map(|(_, people)| people).sum();
     counts
         .went_to
@@ -163,6 +170,7 @@ fn describe_step(
         median_seconds: median(durations).map(|ms| ms / 1_000.0),
         mean_seconds: (!durations.is_empty())
             .then(|| durations.iter().sum::<i64>() as f64 / durations.len() as f64 / 1_000.0),
+        open: counts.open,
         dropped,
         left_site: dropped - stayed,
         went_to: exits

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use ringtail_analytics::Dimension;
-use ringtail_api_model::{DateRangeSpec, Metric, StatsDimension};
+use ringtail_api_model::{Metric, StatsDimension};
 use ringtail_scan::{Cause, PeriodFigures};
 
 use super::context::AnalysisContext;
@@ -60,15 +60,12 @@ impl AnalysisContext<'_> {
     /// Returns the mean figures of each page over some periods.
     fn pages(&self, periods: &[TimeRange]) -> Result<BTreeMap<String, PeriodFigures>, QueryError> {
         let mut pages = BTreeMap::new();
-        for period in periods.iter().filter(|period| period.start < period.end) {
-            let mut request = self.report.clone();
-            request.date_range = DateRangeSpec::between(
-                [period.start, period.end].map(|end| self.plan.calendar.rfc3339(end)),
-            );
-            request.include.compare = None;
-            request.metrics.push(Metric::Visitors.into());
-            request.dimensions.push(StatsDimension::Page.into());
-            for row in self.query(&request)?.results {
+        for period in periods {
+            for row in self.rows_by(
+                StatsDimension::Page,
+                &[self.metric(), Metric::Visitors],
+                period,
+            )? {
                 let mean =
                     |index: usize| row.number(index).unwrap_or_default() / periods.len() as f64;
                 let figures = pages.entry(row.label().to_owned()).or_insert(NO_EVENTS);

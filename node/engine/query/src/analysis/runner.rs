@@ -79,6 +79,8 @@ impl AnalysisContext<'_> {
     ) -> Result<T, QueryError> {
         let ranges = self.stored_ranges(needs)?;
         let (events, window_ms) = self.measure(&ranges)?;
+        let first_ms = ranges.iter().map(|it| it.start.0).min().unwrap_or(0);
+        let end_ms = ranges.iter().map(|it| it.end.0).max().unwrap_or(0);
         let run_in_lane = |is_large| {
             let counter =
                 self.engine
@@ -106,6 +108,7 @@ impl AnalysisContext<'_> {
                 hours: &hours,
                 people: self.people(needs, &ranges, &counter)?,
                 currency: self.site.currency.as_ref(),
+                converter: counter.converter(&self.plan, &(first_ms..end_ms))?,
                 filter: self.plan.filters.to_filter(),
                 window_ms,
                 window_bytes_max: limits.visits_bytes_max / limits.threads,
@@ -155,7 +158,7 @@ impl AnalysisContext<'_> {
     }
 
     /// Returns the approximate number of events in the ranges, and the length of a window.
-    fn measure(&self, ranges: &[Range<UnixMillis>]) -> Result<(u64, i64), QueryError> {
+    pub(super) fn measure(&self, ranges: &[Range<UnixMillis>]) -> Result<(u64, i64), QueryError> {
         let (cells, zone) = (
             self.engine.cell_reader(self.site, self.replica),
             self.replica.source.zone(),

@@ -21,11 +21,31 @@ pub(super) fn segment_name(values: &[(Dimension, Text)]) -> String {
         [(Dimension::Os, "iOS"), (_, "Mobile")] => "iPhone".to_owned(),
         [(Dimension::Os, "iOS" | "iPadOS"), (_, "Tablet")] => "iPad".to_owned(),
         [(Dimension::Country, code)] => country_name(code).unwrap_or(code).to_owned(),
+        [(_, name), (Dimension::Country, code)] => format!(
+            "{} ({})",
+            or_direct(name),
+            country_name(code).unwrap_or(code)
+        ),
+        [(Dimension::Source, name), (Dimension::Device, device)] => {
+            format!("{} ({device})", or_direct(name))
+        }
         [] | [(_, ""), ..] => "Direct".to_owned(),
         [(_, name)] | [(_, name), (_, "")] | [(_, name), (Dimension::Device, "Desktop")] => {
             (*name).to_owned()
         }
         [(_, name), (_, detail), ..] => format!("{name} ({detail})"),
+    }
+}
+
+const fn or_direct(source: &str) -> &str {
+    if source.is_empty() { "Direct" } else { source }
+}
+
+/// Returns the sentence that names the currencies that an explanation leaves out, if there are any.
+pub(super) fn omitted_currencies(currencies: &[CurrencyCode]) -> String {
+    match Vec::from_iter(currencies.iter().map(CurrencyCode::as_str)).join(", ") {
+        codes if codes.is_empty() => codes,
+        codes => format!(" Amounts in {codes} are left out, because they cannot be converted."),
     }
 }
 
@@ -78,6 +98,17 @@ pub(super) fn summary(
 
 fn describe_cause(cause: &ChangeCause, metric: Metric, value: &dyn Fn(f64) -> String) -> String {
     let figures = &cause.figures;
+    if cause.dimensions == [StatsDimension::Revenue.name()] {
+        let period = if cause.effect > 0.0 {
+            "this"
+        } else {
+            "the earlier"
+        };
+        return format!(
+            "one large order added {} to {period} period",
+            value(cause.effect.abs())
+        );
+    }
     let (subject, change) = match (cause.kind, &figures.purchases) {
         (ChangeKind::Volume, _) => (
             "visitors".to_owned(),
@@ -104,6 +135,7 @@ fn describe_cause(cause: &ChangeCause, metric: Metric, value: &dyn Fn(f64) -> St
             | StatsDimension::Browser
             | StatsDimension::BrowserVersion,
         ) => "on",
+        Some(StatsDimension::ItemName) => "of",
         Some(StatsDimension::EntryPage) => "from the entry page",
         Some(StatsDimension::UtmCampaign) => "from the campaign",
         _ => "from",

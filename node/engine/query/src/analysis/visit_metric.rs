@@ -82,7 +82,9 @@ impl AnalysisContext<'_> {
 pub(super) fn by_visit(metric: Metric) -> VisitMetric<'static> {
     let shape = match metric.aggregation() {
         Aggregation::Sum => MetricShape::Sum,
-        Aggregation::Distinct if metric == Metric::Users => MetricShape::People,
+        Aggregation::Distinct if matches!(metric, Metric::Users | Metric::Buyers) => {
+            MetricShape::People
+        }
         Aggregation::Distinct => MetricShape::Visitors,
         Aggregation::Share if metric == Metric::Percentage => MetricShape::Visitors,
         Aggregation::Share => MetricShape::VisitorShare,
@@ -121,7 +123,7 @@ fn contribute(metric: Metric, row: &ScanRow, contributions: &mut Vec<Contributio
         | Metric::Percentage
         | Metric::Users
         | Metric::ConversionRate
-        | Metric::GroupConversionRate => (cell.events.min(1), 1.0, 0),
+        | Metric::GroupConversionRate => (row.visitors, 1.0, 0),
         Metric::Visits => (cell.visits, 1.0, 0),
         Metric::Pageviews => (cell.pageviews, 1.0, 0),
         Metric::Events => (cell.events, 1.0, 0),
@@ -145,7 +147,8 @@ fn contribute(metric: Metric, row: &ScanRow, contributions: &mut Vec<Contributio
                 sums.map(|sum| money(metric, (sum.currency, sum.amount_micros), sum.events.max(1))),
             );
         }
-        Metric::Orders
+        Metric::Buyers
+        | Metric::Orders
         | Metric::AverageOrderValue
         | Metric::GrossRevenue
         | Metric::Refunds
@@ -189,7 +192,7 @@ fn sale_contribution(
         })
     };
     let amount = match metric {
-        Metric::Orders => return count(1.0),
+        Metric::Orders | Metric::Buyers => return count(1.0),
         Metric::ItemQuantity => {
             return count(items.iter().map(|item| f64::from(item.quantity)).sum());
         }

@@ -95,6 +95,24 @@ fn the_suggested_funnel_is_the_checkout() {
 }
 
 #[test]
+fn passive_events_are_not_steps_of_funnels_or_journeys() {
+    let mut site = TestSite::new("UTC");
+    for visitor in 0..30 {
+        let names = ["pageview", "view_item", "LCP", "add_to_cart", "signup"];
+        let view = hit("2026-03-02T10:00:00Z", visitor, "/pan").at_level_9();
+        let steps = (0..)
+            .zip(names)
+            .map(|(second, name)| view.clone().later(second).named(name));
+        site.send(&Vec::from_iter(steps));
+    }
+    for kind in [FunnelSuggestion, Journeys] {
+        let found = site.analysis(kind, json!({})).to_string();
+        let steps = ["view_item", "LCP", "add_to_cart"].map(|name| found.contains(name));
+        assert_eq!(steps, [false, false, true], "{found}");
+    }
+}
+
+#[test]
 fn a_site_without_events_has_empty_results() {
     let mut site = TestSite::new("UTC");
     site.at("2026-03-17T00:00:00Z");

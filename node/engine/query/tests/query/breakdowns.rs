@@ -244,7 +244,11 @@ fn currencies_are_reported_separately() {
         (&average[0]["long"], &average[1]["long"]),
         (&json!("€10.00"), &json!("$1.00"))
     );
-    assert!(two["meta"]["notes"].to_string().contains("never converted"));
+    assert!(
+        two["meta"]["notes"]
+            .to_string()
+            .contains("set a reporting currency")
+    );
 }
 
 /// The visitor, the minute and an optional amount.

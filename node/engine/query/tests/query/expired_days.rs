@@ -3,7 +3,7 @@
 use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
-use crate::site::{TestSite, hit};
+use crate::site::{TestSite, hit, in_march};
 
 /// The start of 20 November in Kolkata.
 const KEPT: &str = "2026-11-19T18:30:00Z";
@@ -137,4 +137,17 @@ fn value_never_has_more_visitors_than_the_site() {
     site.expire(KEPT);
     let by_page = query(&json!("all"), &["event:page"], &json!([]));
     assert_eq!(site.table(by_page), "/: 1 2 2 2\n");
+}
+
+#[test]
+fn a_goal_that_is_newer_than_its_events_keeps_its_conversions() {
+    let mut site = TestSite::new("UTC");
+    site.send(
+        &[2, 20, 21].map(|day| hit(&format!("2026-03-{day:02}T10:00:00Z"), day, "/").named("paid")),
+    );
+    site.at("2026-04-01T00:00:00Z").add_goal("Paid", "paid");
+    site.checkpoint();
+    site.expire("2026-03-15T00:00:00Z");
+    let query = in_march(&["visitors", "events"], &["event:goal"], json!([]));
+    assert_eq!(site.table(query), "Paid: 3 3\n");
 }

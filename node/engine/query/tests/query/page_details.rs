@@ -59,3 +59,27 @@ fn an_empty_filter_value_selects_the_events_without_a_value() {
     };
     assert_eq!(["is", "is_not"].map(events), [": 2\n", ": 1\n"]);
 }
+
+#[test]
+fn the_last_update_of_a_vital_counts_even_after_the_visit() {
+    let mut site = TestSite::new("UTC");
+    let view = hit("2026-03-02T10:00:00Z", 1, "/");
+    let report = |seconds, samples| {
+        view.clone()
+            .later(seconds)
+            .engaged(0, 0)
+            .with_extras(samples)
+    };
+    site.send(&[40, 80, 120, 600].map(|ms| report(ms, json!({"inp_ms": ms}))));
+    site.send(&[
+        view.clone(),
+        report(600 + 50 * 60, json!({"lcp_ms": 2_400})),
+    ]);
+    site.at("2026-03-03T00:00:00Z").checkpoint();
+    let query = in_march(
+        &["inp_p75", "lcp_p75", "visits"],
+        &["event:page"],
+        json!([]),
+    );
+    assert_eq!(site.table(query), "/: 600 2400 1\n");
+}

@@ -1,8 +1,9 @@
 //! Tests of users, and of new and returning visitors.
 
-use serde_json::json;
+use ringtail_api_model::AnalysisKind;
+use serde_json::{Value, json};
 
-use crate::site::{TestSite, hit, in_march};
+use crate::site::{Hit, TestSite, hit, in_march};
 
 #[test]
 fn a_person_has_one_history_across_devices() {
@@ -69,4 +70,83 @@ fn visit_numbers_sort_as_numbers() {
     let mut query = in_march(&["visits"], &["visit:number"], json!([]));
     query["order_by"] = json!([["visit:number", "desc"]]);
     assert!(site.table(query).starts_with("10: 1\n9: 1\n"));
+}
+
+/// Returns a page view of a device with a lasting id, at 10:00 on a day of March.
+fn view(day: u64, device: u64) -> Hit {
+    let view = hit("2026-03-01T10:00:00Z", device, "/").later((day - 1) * 86_400);
+    view.with_lasting_id().at_level_9()
+}
+
+#[test]
+fn each_user_of_a_shared_computer_has_their_own_visits() {
+    let mut site = TestSite::new("UTC");
+    site.send(
+        &[1, 2, 3, 4, 5, 6].map(|day| view(day, 1).by_user(["ada", "bob"][day as usize % 2])),
+    );
+    assert_eq!(
+        site.table(in_march(&["visits"], &["visit:number"], json!([]))),
+        "1: 2\n2: 2\n3: 2\n"
+    );
+    assert_eq!(
+        site.table(in_march(&["users", "visitors"], &[], json!([]))),
+        ": 2 1\n"
+    );
+}
+
+#[test]
+fn an_app_that_replaces_its_id_at_the_login_remains_one_visitor() {
+    let hits = [
+        view(1, 1),
+        view(1, 1).later(60).named("identify").by_user("ada"),
+        view(3, 2).by_user("ada").following_user(),
+    ];
+    for order in [[0, 1, 2], [2, 1, 0]] {
+        let mut site = TestSite::new("UTC");
+        for position in order {
+            site.send(&hits[position..=position]);
+            site.restart();
+        }
+        assert_eq!(
+            site.table(in_march(&["users", "visitors", "visits"], &[], json!([]))),
+            ": 1 1 2\n"
+        );
+    }
+}
+
+#[test]
+fn a_renewal_is_not_a_visit_or_a_return() {
+    let mut site = TestSite::new("UTC");
+    let renewal = view(9, 2).named("charge").by_user("ada").following_user();
+    site.send(&[
+        view(2, 1).by_user("ada"),
+        renewal.without_browser().passive(),
+    ]);
+    assert_eq!(site.current_visitors(), 0);
+    let metrics = ["visitors", "visits", "bounce_rate", "events"];
+    assert_eq!(
+        site.table(in_march(&metrics, &[], json!([]))),
+        ": 1 1 100 2\n"
+    );
+    let cohorts = site
+        .at("2026-04-01T00:00:00Z")
+        .analysis(AnalysisKind::Retention, json!({}));
+    let returned = cohorts["total"]["returned"].as_array().unwrap().iter();
+    assert_eq!(
+        returned.filter_map(Value::as_u64).sum::<u64>(),
+        1,
+        "{cohorts}"
+    );
+}
+
+#[test]
+fn a_report_warns_if_earlier_visits_have_expired() {
+    let mut site = TestSite::new("UTC");
+    site.send(&[view(2, 1), view(20, 1)]);
+    site.at("2026-04-01T00:00:00Z").checkpoint();
+    let mut query = in_march(&["visits"], &["visit:visitor_type"], json!([]));
+    query["date_range"] = json!(["2026-03-16", "2026-03-31"]);
+    assert_eq!(site.query(query.clone())["meta"]["is_exact"], true);
+    site.expire("2026-03-15T00:00:00Z");
+    assert_eq!(site.query(query)["meta"]["is_exact"], false);
 }

@@ -151,6 +151,34 @@ impl Hit {
         self
     }
 
+    pub(crate) fn at_level_9(mut self) -> Self {
+        self.flags |= EventFlags::LEVEL_7 | EventFlags::LEVEL_9;
+        self
+    }
+
+    /// Marks the hit as one whose visitor id stands for its user.
+    pub(crate) fn following_user(mut self) -> Self {
+        self.flags |= EventFlags::FOLLOWS_USER;
+        self
+    }
+
+    pub(crate) fn passive(mut self) -> Self {
+        self.flags |= EventFlags::NOT_INTERACTIVE;
+        self
+    }
+
+    pub(crate) fn without_browser(self) -> Self {
+        Self {
+            client: ClientInfo::default(),
+            ..self
+        }
+    }
+
+    pub(crate) fn imported(mut self) -> Self {
+        self.flags |= EventFlags::FROM_EVENT_FILE;
+        self
+    }
+
     pub(crate) fn by_user(mut self, user: &'static str) -> Self {
         self.flags |= EventFlags::LEVEL_7;
         self.user = Some(user);
@@ -255,6 +283,18 @@ impl TestSite {
         site
     }
 
+    /// Adds a goal for an event at the current time.
+    pub(crate) fn add_goal(&mut self, name: &'static str, event: &'static str) {
+        self.settings.goals.push(Goal {
+            id: 10 + self.settings.goals.len() as u64,
+            name: Bytes::from_static(name.as_bytes()),
+            since_ms: self.now.0,
+            condition: Some(Condition::EventName(Bytes::from_static(event.as_bytes()))),
+        });
+        self.settings.revision += 1;
+        self.apply_settings();
+    }
+
     /// Sets the declared property keys.
     pub(crate) fn declare(&mut self, keys: &[&str]) {
         let keys = keys
@@ -299,17 +339,23 @@ impl TestSite {
         self.state.state_hash(&self.rows).unwrap()
     }
 
+    /// Skips the next event id, so that later hits get the ids that they have in a site with one more event.
+    pub(crate) const fn skip_event(&mut self) {
+        self.index += 1;
+    }
+
     /// Applies the hits in time order, each at its own time.
     pub(crate) fn send(&mut self, hits: &[Hit]) {
         let mut hits: Vec<&Hit> = hits.iter().collect();
         hits.sort_by_key(|hit| hit.time);
+        let mut leader_time = self.state.view().leader_time();
         for hit in hits {
             self.index += 1;
             let events = [hit.event(self.index)];
             let mut writer = BatchWriter::new();
             writer.add(SiteId(7), &events, None);
             let batch = writer.finish();
-            let leader_time = hit.time.max(self.state.view().leader_time());
+            leader_time = leader_time.max(hit.time);
             self.state
                 .apply_events(
                     LogIndex(self.index),
@@ -352,18 +398,23 @@ impl TestSite {
 
     /// Expires the days before an instant, at the current time.
     pub(crate) fn expire(&mut self, before: &str) {
+        self.expire_with(before, false);
+    }
+
+    /// Like [`Self::expire`], and returns the commands. A ring keeps the totals of sales from feature level 9.
+    pub(crate) fn expire_with(&mut self, before: &str, keeps_sales: bool) -> Vec<Change> {
+        let mut commands = Vec::new();
         loop {
             let view = self.state.view();
             let next = view.next_expiry(millis(before), &[1; 32], &self.rows);
-            let Some(expiry) = next.unwrap() else { return };
-            let command = SiteCommand {
-                site: 7,
-                change: Some(Change::Expiry(expiry)),
+            let Some(mut expiry) = next.unwrap() else {
+                return commands;
             };
-            self.index += 1;
-            self.state
-                .apply_command(LogIndex(self.index), self.now, &command, &self.rows)
-                .unwrap();
+            if keeps_sales {
+                view.add_sales_totals(&mut expiry, &self.rows).unwrap();
+            }
+            commands.push(Change::Expiry(expiry.clone()));
+            self.command(Change::Expiry(expiry));
             self.checkpoint();
         }
     }

@@ -12,7 +12,7 @@ use ringtail_analytics::{ReportingCurrency, SiteView};
 use ringtail_proto::{RowReader, UnixMillis};
 
 use super::window::Window;
-use crate::{Filter, People, ReadHours, ScanError, SiteVisits};
+use crate::{Filter, People, ReadHours, RevenueConverter, ScanError, SiteVisits};
 
 /// Runs a function on each available thread and waits for all of them.
 type RunOnThreads<'a> = dyn Fn(&(dyn Fn() + Sync)) + Sync + 'a;
@@ -29,6 +29,8 @@ pub struct AnalysisSource<'a> {
     pub people: Option<Arc<People>>,
     /// The site's reporting currency.
     pub currency: Option<&'a ReportingCurrency>,
+    /// Converts the revenue of events, if the metric is one of revenue.
+    pub converter: Option<Arc<RevenueConverter>>,
     /// Selects the visits to analyze.
     pub filter: Filter,
     /// The maximum length of the windows in which visits are read. It does not affect the result.
@@ -117,6 +119,7 @@ impl<'a> Analyzer<'a> {
             let bounds = (UnixMillis(range.start), UnixMillis(range.end));
             let mut visits = SiteVisits::load(view, bounds, rows, hours, window_bytes_max)?
                 .ok_or(ScanError::TooManyEvents)?;
+            visits.converter.clone_from(&self.source.converter);
             if let Some(people) = &self.source.people {
                 visits.set_people(Arc::clone(people));
             }

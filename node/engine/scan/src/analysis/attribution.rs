@@ -1,9 +1,12 @@
-//! Attribution: the division of each conversion among the visits that led to it.
+//! Attribution: the division of each conversion among the visits and campaign clicks that led to it.
 
 use std::{collections::BTreeSet, ops::Range};
 
 use hashbrown::HashMap;
-use ringtail_analytics::{Dimension, block::IdSet};
+use ringtail_analytics::{
+    Dimension,
+    block::{CAMPAIGN_DIMENSIONS, EventColumn, HitKind, IdSet, campaign_field},
+};
 
 use super::{
     analyzer::Analyzer,
@@ -12,9 +15,10 @@ use super::{
     labels::{GroupLabeler, Grouping, Labels},
     matcher::EventMatcher,
     visit::VisitKey,
+    visit::{ALL_TIME, Visit, VisitEvent},
     window::Window,
 };
-use crate::{Field, Filter, Matcher, ScanError};
+use crate::{Field, Filter, Matcher, ScanError, field::Attribute};
 
 /// A conversion is counted as this many parts, so that sums of fractions do not depend on their order.
 pub const CONVERSION_PARTS: i128 = 1_000_000_000_000;
@@ -38,13 +42,13 @@ pub struct AttributionQuery<'a> {
 /// A rule that selects the visits that share a conversion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TouchModel {
-    /// The earliest visit.
+    /// The earliest touch.
     First,
-    /// The visit of the conversion.
+    /// The latest touch.
     Last,
-    /// The latest visit with a source, or else the visit of the conversion.
+    /// The latest touch with a source, or else the latest one.
     LastNonDirect,
-    /// All visits.
+    /// All touches.
     Linear,
 }
 
@@ -70,10 +74,21 @@ pub struct Credit {
     pub revenue: RevenueTotals,
 }
 
+struct TouchingVisit {
+    start: Touch,
+    /// Events without a visit are credited only if the person has no visit.
+    is_attended: bool,
+    /// The clicks on further campaigns during the visit.
+    clicks: Box<[Touch]>,
+    conversions: Box<[Conversion]>,
+}
+
+/// The start of a visit, or a click on a campaign.
+#[derive(Clone, Copy)]
 struct Touch {
+    time_ms: i64,
     group: u32,
     has_source: bool,
-    conversions: Box<[Conversion]>,
 }
 
 #[derive(Default)]
@@ -92,7 +107,7 @@ impl Analyzer<'_> {
         let windows = self.read_with_history(
             &query.period,
             query.period.start - query.lookback_ms,
-            |touch: &Touch| !touch.conversions.is_empty(),
+            |visit: &TouchingVisit| !visit.conversions.is_empty(),
             |window, people| read_touches(window, query, &labels, people),
         )?;
         let cell = query
@@ -111,9 +126,10 @@ impl Analyzer<'_> {
                         it.key.start_ms < conversion.event.time_ms - query.lookback_ms
                     });
                     let first = first.clamp(index.saturating_sub(TOUCHES_MAX - 1), index);
+                    let visits = visits.get(first..=index).unwrap_or_default();
                     fold.add(
                         conversion,
-                        visits.get(first..=index).unwrap_or_default(),
+                        &touches_until(conversion.event.time_ms, visits),
                         cell,
                     );
                 }
@@ -136,7 +152,7 @@ fn read_touches(
     query: &AttributionQuery<'_>,
     labels: &Labels<'_, String>,
     people: Option<&IdSet<u64>>,
-) -> Result<WindowRecords<Touch>, ScanError> {
+) -> Result<WindowRecords<TouchingVisit>, ScanError> {
     let is_direct = Filter::Value(
         Field::Dimension(Dimension::Source),
         Matcher::new(str::is_empty),
@@ -147,7 +163,7 @@ fn read_touches(
     );
     let mut conversions = ConversionReader::new(window, &query.conversion);
     let mut labeler = GroupLabeler::new(window, &query.grouping, labels);
-    let mut kept = WindowRecords::new();
+    let (mut kept, mut events) = (WindowRecords::new(), Vec::new());
     window.for_each_visit(|visit| {
         let person = visit.person();
         if people.is_none_or(|people| people.contains(&person)) {
@@ -156,10 +172,34 @@ fn read_touches(
             } else {
                 Box::default()
             };
-            let bytes = size_of_val(&*conversions);
-            let touch = Touch {
+            let start = Touch {
+                time_ms: visit.key.start_ms,
                 group: labeler.group(visit, None),
                 has_source: !is_direct.search(visit),
+            };
+            let clicks =
+                campaign_clicks(visit, &mut events)?
+                    .into_iter()
+                    .map(|(time_ms, campaign)| {
+                        let value = match query.grouping.field {
+                            Field::Dimension(dimension) => campaign_field(campaign, dimension),
+                            _ => None,
+                        };
+                        let group = value.map_or(start.group, |value| {
+                            labels.number((query.grouping.label)(Some(value)))
+                        });
+                        Touch {
+                            time_ms,
+                            group,
+                            has_source: true,
+                        }
+                    });
+            let clicks: Box<[Touch]> = clicks.collect();
+            let bytes = size_of_val(&*conversions) + size_of_val(&*clicks);
+            let touch = TouchingVisit {
+                start,
+                is_attended: visit.attributes.is_attended,
+                clicks,
                 conversions,
             };
             kept.push(person, visit.key, touch, bytes);
@@ -169,12 +209,68 @@ fn read_touches(
     Ok(kept.finish(window.analyzer))
 }
 
+/// Returns the time of the first event from each campaign other than the visit's own. Reloads repeat a campaign.
+fn campaign_clicks<'w>(
+    visit: &Visit<'_, 'w>,
+    events: &mut Vec<VisitEvent>,
+) -> Result<Vec<(i64, &'w str)>, ScanError> {
+    let mut details = visit.segments.iter().flat_map(|it| {
+        it.block
+            .segment_values(EventColumn::Details, it.segment)
+            .filter_map(|id| it.block.values()?.details(id))
+    });
+    let own = visit.attributes.attribute(Attribute::Acquisition);
+    let values = own.values(visit.blocks());
+    let Some(values) =
+        values.filter(|_| details.any(|it| it.values_of(HitKind::CAMPAIGN).next().is_some()))
+    else {
+        return Ok(Vec::new());
+    };
+    // Later events on the landing page may lack the referrer, on which the channel can depend.
+    let [_, source, _, parameters @ ..] = CAMPAIGN_DIMENSIONS;
+    let dimensions = || std::iter::once(source).chain(parameters);
+    let mut known = BTreeSet::from([Vec::from_iter(
+        dimensions().map(|it| values.value(it, own.id)),
+    )]);
+    visit.list_events(&ALL_TIME, events)?;
+    let clicks = events.iter().filter_map(|event| {
+        let campaign = visit.extras(event, HitKind::CAMPAIGN).next()?;
+        let fields = dimensions().map(|it| Some(campaign_field(campaign, it)?.into()));
+        known
+            .insert(fields.collect::<Option<_>>()?)
+            .then_some((event.time_ms, campaign))
+    });
+    Ok(clicks.collect())
+}
+
+/// Returns the touches of a conversion in order. It occurred in the last of the visits.
+fn touches_until(time_ms: i64, visits: &[&VisitRecord<TouchingVisit>]) -> Vec<(VisitKey, Touch)> {
+    let mut touches = Vec::new();
+    for VisitRecord { key, record, .. } in visits.iter().filter(|it| it.record.is_attended) {
+        let clicks = record
+            .clicks
+            .iter()
+            .filter(|click| click.time_ms <= time_ms);
+        touches.extend(
+            std::iter::once(&record.start)
+                .chain(clicks)
+                .map(|touch| (*key, *touch)),
+        );
+    }
+    // An imported order can state its source.
+    let own = visits
+        .last()
+        .filter(|it| !it.record.is_attended && (touches.is_empty() || it.record.start.has_source));
+    touches.extend(own.map(|it| (it.key, it.record.start)));
+    touches
+}
+
 impl AttributionFold {
-    /// Credits a conversion, which occurred in the last of the touches.
+    /// Credits a conversion to its touches.
     fn add(
         &mut self,
         conversion: &Conversion,
-        touches: &[&VisitRecord<Touch>],
+        touches: &[(VisitKey, Touch)],
         cell: Option<(TouchModel, u32)>,
     ) {
         self.counts.total.add_share(conversion, 0, 1);
@@ -182,7 +278,7 @@ impl AttributionFold {
         let last = touches.len().saturating_sub(1);
         let with_source = touches
             .iter()
-            .rposition(|touch| touch.record.has_source)
+            .rposition(|(_, touch)| touch.has_source)
             .unwrap_or(last);
         for (model, credited) in [
             (TouchModel::First, 0..=0),
@@ -191,17 +287,17 @@ impl AttributionFold {
             (TouchModel::Linear, 0..=last),
         ] {
             let credited = touches.get(credited).unwrap_or_default();
-            for (index, touch) in (0..).zip(credited) {
+            for (index, (visit, touch)) in (0..).zip(credited) {
                 if let Some(credit) = self
                     .groups
-                    .entry(touch.record.group)
+                    .entry(touch.group)
                     .or_default()
                     .get_mut(model as usize)
                 {
                     credit.add_share(conversion, index, credited.len() as i128);
                 }
-                if cell == Some((model, touch.record.group)) {
-                    self.counts.cell_visits.insert(touch.key);
+                if cell == Some((model, touch.group)) {
+                    self.counts.cell_visits.insert(*visit);
                 }
             }
         }

@@ -8,6 +8,7 @@ mod facets;
 mod observations;
 mod search;
 mod statistics;
+mod variation;
 
 use ringtail_analytics::Dimension;
 use ringtail_proto::{CurrencyCode, Text};
@@ -36,10 +37,23 @@ pub struct ChangeQuery<'a> {
     pub after: MetricPeriod,
     /// The elapsed length of that period divided by the mean length of the others.
     pub length_ratio: f64,
+    /// Shows how much the site ordinarily varies.
+    pub history: ChangeHistory,
+}
+
+/// Earlier comparisons of the same kind.
+#[derive(Default)]
+pub struct ChangeHistory {
+    /// The periods.
+    pub periods: Vec<MetricPeriod>,
+    /// The indexes of the earlier and the later period of each comparison.
+    pub pairs: Vec<[usize; 2]>,
 }
 
 /// The explanation of a difference. Pairs have the earlier period first.
 pub struct ChangeExplanation {
+    /// The other currencies, whose amounts are left out.
+    pub other_currencies: Vec<CurrencyCode>,
     /// The currency of a metric of money.
     pub currency: Option<CurrencyCode>,
     /// The numbers of all visits.
@@ -92,7 +106,7 @@ impl Analyzer<'_> {
             })
         });
         let mut total = observations.figures(self, query, None)?;
-        if self.source.filter.is_everything() {
+        if self.source.filter.is_everything() && query.metric.shape != MetricShape::People {
             for (figures, periods) in total
                 .iter_mut()
                 .zip([&query.before, std::slice::from_ref(&query.after)])
@@ -103,6 +117,7 @@ impl Analyzer<'_> {
         }
         Ok(ChangeExplanation {
             currency: observations.currency,
+            other_currencies: observations.other_currencies.clone(),
             total,
             is_significant: outcome.is_significant,
             volume_effect: outcome.volume_effect,

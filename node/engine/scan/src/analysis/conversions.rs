@@ -5,8 +5,11 @@ use std::{
     ops::{ControlFlow, Range},
 };
 
-use ringtail_analytics::{DAY_MS, Sale, block::IdMap};
-use ringtail_proto::{CurrencyCode, UnixMillis};
+use ringtail_analytics::{
+    Sale,
+    block::{HitKind, IdMap, key_of, parse_rate},
+};
+use ringtail_proto::{CurrencyCode, UnixMillis, is_placeholder_id};
 
 use super::{
     analyzer::AnalysisSource,
@@ -14,11 +17,7 @@ use super::{
     visit::{Visit, VisitEvent},
     window::Window,
 };
-use crate::{Field, Filter, Matcher, ScanError};
-
-/// The ledger files an order under its earliest copy, which can precede the event in the visit. It is searched this far
-/// back.
-const ORDER_LEAD_MS_MAX: i64 = 3 * DAY_MS;
+use crate::{Field, Filter, Matcher, ScanError, revenue_converter::order_times};
 
 /// An amount in millionths of a currency.
 pub(super) type Amount = (CurrencyCode, i128);
@@ -63,7 +62,7 @@ pub(super) struct OrderReader<'a> {
 
 impl<'a> OrderReader<'a> {
     pub(super) fn new(window: &Window<'a>) -> Self {
-        let range = window.range.start - ORDER_LEAD_MS_MAX..window.range.end.saturating_add(DAY_MS);
+        let range = window.range.clone();
         Self {
             source: &window.analyzer.source,
             range,
@@ -81,7 +80,7 @@ impl<'a> OrderReader<'a> {
         };
         if self.orders.is_none() {
             let orders = self.orders.insert(IdMap::default());
-            let range = (UnixMillis(self.range.start), UnixMillis(self.range.end));
+            let range = order_times(&self.range);
             self.source
                 .view
                 .for_each_sale(range, self.source.rows, &mut |sale| {
@@ -116,12 +115,11 @@ impl<'a> OrderReader<'a> {
         let converted = match self.order(visit, event)? {
             Some(order) => order.reported_amount(Some(target)),
             None => {
-                let rate = target.rates.rate(
-                    money.currency,
-                    target.code,
-                    event.time_ms.div_euclid(DAY_MS),
-                );
-                rate.and_then(|rate| Some((target.code, rate.convert(own.1)?)))
+                let rate = visit
+                    .extras(event, HitKind::RATE)
+                    .next()
+                    .and_then(parse_rate);
+                Some(target.convert(own, rate.as_ref(), UnixMillis(event.time_ms)))
             }
         };
         // The limit is far above any real amount, and keeps sums from overflowing.
@@ -152,6 +150,23 @@ impl<'a> ConversionReader<'a> {
             orders: OrderReader::new(window),
             events: Vec::new(),
         }
+    }
+
+    /// Returns the user that a conversion's order states, or else the person of its visit.
+    pub(super) fn buyer(
+        &mut self,
+        visit: &Visit<'_, '_>,
+        conversion: &Conversion,
+    ) -> Result<u64, ScanError> {
+        let order = if visit.is_on_shared_device() {
+            self.orders.order(visit, &conversion.event)?
+        } else {
+            None
+        };
+        let user = order
+            .map(|order| order.user_id.as_bytes())
+            .filter(|id| !is_placeholder_id(id));
+        Ok(user.map_or(visit.person(), key_of))
     }
 
     /// Returns a visit's conversions in a period, in order.

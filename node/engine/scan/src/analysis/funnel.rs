@@ -25,8 +25,10 @@ pub use self::attempts::FUNNEL_STEPS_MAX;
 
 /// A funnel to count.
 pub struct FunnelQuery<'a> {
-    /// The period that contains all steps.
+    /// The period that contains the first step.
     pub period: Range<i64>,
+    /// The present. Attempts whose time has not run out by then are open.
+    pub now_ms: i64,
     /// At most [`FUNNEL_STEPS_MAX`] steps.
     pub steps: Vec<Filter>,
     /// The longest time from the first step to the last, or `None` if they must be in one visit.
@@ -39,6 +41,14 @@ pub struct FunnelQuery<'a> {
     pub bucket_starts: Vec<i64>,
     /// The cell whose visits are returned.
     pub cell: Option<FunnelCell>,
+}
+
+impl FunnelQuery<'_> {
+    /// Returns the period whose visits can have a step.
+    #[must_use]
+    pub fn reach(&self) -> Range<i64> {
+        self.period.start..self.period.end.saturating_add(self.within_ms.unwrap_or(0))
+    }
 }
 
 /// A number in a funnel.
@@ -72,6 +82,8 @@ pub struct FunnelCounts {
 pub struct StepCounts {
     /// Their number.
     pub people: u64,
+    /// Those of them who still have time for the next step.
+    pub open: u64,
     /// Each one's time since the previous step, in no particular order.
     pub durations_ms: Vec<i64>,
     /// The next steps in the visits of those who dropped out here, with their numbers of people.
@@ -89,6 +101,10 @@ enum Row {
 struct FunnelFold {
     /// The people who reached the first step. Those of the later steps each have a duration.
     started: u64,
+    /// For each step, the people whose attempt is open there.
+    open: [u64; FUNNEL_STEPS_MAX],
+    /// Whether the current person has an open attempt that is as long as the best one.
+    is_open: bool,
     durations_ms: [Vec<i64>; FUNNEL_STEPS_MAX],
     /// For each step of the funnel, the next step in the visit of each person who dropped out there.
     exits: [Vec<u32>; FUNNEL_STEPS_MAX],
@@ -104,7 +120,7 @@ impl Analyzer<'_> {
     /// Counts a funnel.
     pub fn funnel(&self, query: &FunnelQuery<'_>) -> Result<FunnelCounts, ScanError> {
         let (groups, exit_labels) = (Labels::new(self), Labels::new(self));
-        let windows = self.read(&query.period, |window| {
+        let windows = self.read(&query.reach(), |window| {
             read_window(window, query, &groups, &exit_labels)
         })?;
         let only_group = query
@@ -144,6 +160,7 @@ impl FunnelFold {
             events,
             best,
             lengths,
+            is_open,
             ..
         } = self;
         events.clear();
@@ -177,7 +194,11 @@ impl FunnelFold {
             events.chunk_by(|one, other| spans_visits || one.location.0 == other.location.0)
         {
             rules.for_each_attempt(events, |attempt| {
-                let Some(first) = attempt.first().and_then(|index| events.get(*index)) else {
+                let Some(first) = attempt
+                    .first()
+                    .and_then(|index| events.get(*index))
+                    .filter(|first| first.time_ms < query.period.end)
+                else {
                     return;
                 };
                 let (groups, bucket) = (
@@ -199,6 +220,14 @@ impl FunnelFold {
                 }
                 if let Some(bucket) = bucket {
                     lengths.push((Row::Bucket(bucket), length));
+                }
+                if attempt.len() >= best.len() {
+                    let can_continue =
+                        !query.is_consecutive || attempt.last() == Some(&(events.len() - 1));
+                    *is_open = can_continue
+                        && query
+                            .within_ms
+                            .is_some_and(|ms| first.time_ms + ms > query.now_ms);
                 }
                 if best.first().is_none_or(|known| {
                     (length, first.time_ms) < (Reverse(best.len()), known.time_ms)
@@ -228,7 +257,11 @@ impl FunnelFold {
         {
             durations.push(later.time_ms - earlier.time_ms);
         }
-        let has_dropped = reached < query.steps.len();
+        let is_unfinished = reached < query.steps.len();
+        let has_dropped = is_unfinished && !self.is_open;
+        if let Some(open) = self.open.get_mut(reached - 1) {
+            *open += u64::from(is_unfinished && self.is_open);
+        }
         let exit = records
             .events
             .get(last.location.1 as usize)
@@ -259,6 +292,9 @@ impl FunnelFold {
 
     fn merge(mut self, other: Self) -> Self {
         self.started += other.started;
+        for (open, added) in self.open.iter_mut().zip(other.open) {
+            *open += added;
+        }
         for (durations, added) in self.durations_ms.iter_mut().zip(other.durations_ms) {
             durations.extend(added);
         }
@@ -299,6 +335,7 @@ impl FunnelFold {
                     } else {
                         durations_ms.len() as u64
                     },
+                    open: self.open.get(index).copied().unwrap_or_default(),
                     durations_ms,
                     went_to: went_to.collect(),
                 }

@@ -64,7 +64,7 @@ pub struct NodeCounts {
 struct Paths {
     /// [`JourneyQuery::width`] steps for each visit, padded with [`NO_LABEL`].
     steps: Vec<u32>,
-    /// VisitRecord only if the query has a cell.
+    /// Filled only if the query has a cell.
     visits: Vec<VisitKey>,
 }
 
@@ -176,12 +176,15 @@ fn read_paths(
         if event.is_pageview {
             query.with_pages
         } else {
-            query.with_events
+            query.with_events && !event.is_passive
         }
     };
     let (mut paths, mut events) = (Paths::default(), Vec::new());
     window.for_each_visit(|visit| {
-        if !point.as_mut().is_none_or(|point| point.search(visit)) || !scope.search(visit) {
+        if !visit.attributes.is_attended
+            || !point.as_mut().is_none_or(|point| point.search(visit))
+            || !scope.search(visit)
+        {
             return Ok(());
         }
         visit.list_events(&query.period, &mut events)?;

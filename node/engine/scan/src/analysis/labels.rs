@@ -215,24 +215,27 @@ impl<'a> StepLabeler<'a> {
         &mut self,
         visit: &Visit<'_, '_>,
         event: &VisitEvent,
-        mut later: impl Iterator<Item = (usize, VisitEvent)>,
+        later: impl Iterator<Item = (usize, VisitEvent)>,
     ) -> Option<(usize, u32)> {
-        later.find_map(|(index, other)| {
-            let (own, value) = (step_value(visit, event), step_value(visit, &other));
-            let mut step = |value| {
-                look_up(
-                    self.labels,
-                    &mut self.by_hash,
-                    visit,
-                    value,
-                    other.is_pageview,
-                )
-            };
-            let is_same = (own == value
-                || own.block != value.block && step_text(visit, own) == step_text(visit, value))
-                && event.is_pageview == other.is_pageview;
-            (!is_same).then(|| (index, step(value)))
-        })
+        later
+            .filter(|(_, other)| !other.is_passive)
+            .find_map(|(index, other)| {
+                let (own, value) = (step_value(visit, event), step_value(visit, &other));
+                let mut step = |value| {
+                    look_up(
+                        self.labels,
+                        &mut self.by_hash,
+                        visit,
+                        value,
+                        other.is_pageview,
+                    )
+                };
+                let is_same = (own == value
+                    || own.block != value.block
+                        && step_text(visit, own) == step_text(visit, value))
+                    && event.is_pageview == other.is_pageview;
+                (!is_same).then(|| (index, step(value)))
+            })
     }
 }
 

@@ -127,7 +127,7 @@ impl<'a> MetricReader<'a> {
         }
     }
 
-    /// Finds the contributions of a visit. Returns whether it has a matching event in the period.
+    /// Finds the contributions of a visit. Returns whether it is attended and has a matching event in the period.
     pub(super) fn read(&mut self, visit: &Visit<'_, '_>) -> Result<bool, ScanError> {
         self.contributions.clear();
         let row = self.fold.count_alone(visit.segments);
@@ -147,6 +147,6 @@ impl<'a> MetricReader<'a> {
                     .flatten(),
             );
         }
-        Ok(row.cell.events > 0)
+        Ok(row.cell.events > 0 && visit.attributes.is_attended)
     }
 }

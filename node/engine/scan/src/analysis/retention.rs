@@ -78,6 +78,7 @@ pub struct CohortCounts {
 }
 
 struct CohortVisit {
+    is_attended: bool,
     is_identified: bool,
     is_in_scope: bool,
     groups: GroupList,
@@ -147,7 +148,7 @@ fn read_window(
     people: Option<&IdSet<u64>>,
 ) -> Result<WindowRecords<CohortVisit>, ScanError> {
     let mut scope = EventMatcher::for_scope(window);
-    let mut purchases = ConversionReader::new(window, &Filter::purchases());
+    let mut reader = ConversionReader::new(window, &Filter::purchases());
     let mut labeler = query
         .grouping
         .as_ref()
@@ -160,10 +161,10 @@ fn read_window(
     let (mut kept, mut events) = (WindowRecords::new(), Vec::new());
     window.for_each_visit(|visit| {
         let person = visit.person();
-        if people.is_some_and(|people| !people.contains(&person)) {
+        if people.is_some_and(|people| !people.contains(&person)) && !visit.is_on_shared_device() {
             return Ok(());
         }
-        let purchases = purchases.read(visit, &(i64::MIN..query.period.end))?;
+        let purchases = reader.read(visit, &(i64::MIN..query.period.end))?;
         if query.is_by_order && purchases.is_empty() && !query.groups_by_first_visit {
             return Ok(());
         }
@@ -177,14 +178,32 @@ fn read_window(
             .as_mut()
             .map(|labeler| labeler.groups(visit, event))
             .unwrap_or_default();
-        let bytes = size_of_val(&*purchases);
-        let record = CohortVisit {
-            is_identified: visit.is_identified(),
-            is_in_scope: scope.search(visit),
-            groups,
-            purchases,
+        let (is_identified, is_in_scope) = (visit.is_identified(), scope.search(visit));
+        let mut keep = |person, purchases: Box<[Conversion]>| {
+            let bytes = size_of_val(&*purchases);
+            let record = CohortVisit {
+                is_attended: visit.attributes.is_attended,
+                is_identified,
+                is_in_scope,
+                groups: groups.clone(),
+                purchases,
+            };
+            kept.push(person, visit.key, record, bytes);
         };
-        kept.push(person, visit.key, record, bytes);
+        if visit.is_on_shared_device() {
+            let mut by_buyer = HashMap::<_, _>::from_iter([(person, Vec::new())]);
+            for purchase in purchases {
+                by_buyer
+                    .entry(reader.buyer(visit, &purchase)?)
+                    .or_default()
+                    .push(purchase);
+            }
+            for (buyer, purchases) in by_buyer {
+                keep(buyer, purchases.into());
+            }
+        } else {
+            keep(person, purchases);
+        }
         Ok(())
     })?;
     Ok(kept.finish(window.analyzer))
@@ -210,7 +229,8 @@ impl CohortFold {
             return;
         }
         let groups = &visits
-            .first()
+            .iter()
+            .find(|visit| visit.record.is_attended)
             .filter(|_| query.groups_by_first_visit)
             .unwrap_or(first)
             .record
@@ -255,7 +275,7 @@ impl CohortFold {
                         .iter()
                         .map(|purchase| (purchase.event.time_ms, index)),
                 );
-            } else if visit.key.start_ms < query.period.end {
+            } else if visit.record.is_attended && visit.key.start_ms < query.period.end {
                 self.activities.push((visit.key.start_ms, index));
             }
         }

@@ -61,6 +61,7 @@ impl Analyzer<'_> {
                     return Ok(());
                 }
                 visit.list_events(period, &mut events)?;
+                events.retain(|event| !event.is_passive || conversion.matches(event));
                 let end = events.iter().position(|event| conversion.matches(event));
                 events.truncate(end.map_or(0, |end| end + 1));
                 // A confirmation page that sends the conversion as it loads is not a step of its own.
@@ -145,7 +146,8 @@ fn nearest_common_step(
     chosen: &[SuggestedStep],
     paths_min: usize,
 ) -> Option<SuggestedStep> {
-    // For each candidate, its number of paths and the sum of its distances from their ends.
+    // For each candidate, its number of paths and the sum of its distances from their ends. Only its first
+    // occurrence counts, because buyers often go back to an earlier step.
     let mut candidates: BTreeMap<SuggestedStep, (usize, usize)> = BTreeMap::new();
     for path in paths {
         let mut seen = BTreeSet::new();
@@ -153,6 +155,7 @@ fn nearest_common_step(
             .iter()
             .rev()
             .enumerate()
+            .rev()
             .filter(|(_, step)| !chosen.iter().any(|it| it.matches(step)))
         {
             for candidate in section_of(step)

@@ -4,7 +4,7 @@ use std::{ops::Range, sync::Arc};
 
 use ringtail_analytics::{
     Money, NO_VALUE,
-    block::{ColumnSet, Details, ENGAGEMENT, EventColumn, HitKind, PAGEVIEW, VisitBlock},
+    block::{ColumnSet, Details, ENGAGEMENT, EventColumn, HitKind, PAGEVIEW, PASSIVE, VisitBlock},
 };
 
 use crate::{
@@ -43,6 +43,8 @@ pub(super) struct VisitEvent {
     pub(super) block: u32,
     pub(super) position: u32,
     pub(super) is_pageview: bool,
+    /// Whether the page or a server caused the event. Such an event is not a step of a person's path.
+    pub(super) is_passive: bool,
 }
 
 impl VisitEvent {
@@ -96,7 +98,16 @@ impl<'v, 'w> Visit<'v, 'w> {
 
     /// Returns the key of the user, or else the visitor.
     pub(super) fn person(&self) -> u64 {
-        self.user.unwrap_or(self.key.visitor)
+        self.user
+            .or_else(|| Some(self.segments.first()?.segment.owner()))
+            .unwrap_or(self.key.visitor)
+    }
+
+    pub(super) fn is_on_shared_device(&self) -> bool {
+        self.visits
+            .people
+            .as_ref()
+            .is_some_and(|people| people.links.is_shared(self.key.visitor))
     }
 
     /// Returns whether the person can be recognized on another day. It needs the events' details.
@@ -149,6 +160,7 @@ impl<'v, 'w> Visit<'v, 'w> {
                         block: part.block_index,
                         position,
                         is_pageview: *kind == PAGEVIEW,
+                        is_passive: *kind == PASSIVE,
                     });
                 }
             }

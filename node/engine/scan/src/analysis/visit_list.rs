@@ -195,6 +195,12 @@ impl Analyzer<'_> {
                 let is_match = reader.read(visit)?;
                 if reader.contributions.iter().any(contributes) {
                     list.selected.push(visit.key);
+                } else if !visit.attributes.is_attended {
+                    // A person's timeline also shows the orders and events that belong to no visit.
+                    let is_shown = person.is_some()
+                        && totals.filter.is_everything()
+                        && query.period.range.contains(&visit.key.start_ms);
+                    list.selected.extend(is_shown.then_some(visit.key));
                 } else if is_match || totals.filter.is_everything() {
                     list.without_contribution += weight;
                 } else {

@@ -12,7 +12,7 @@
 //! | from Germany, views `/` | `Yes` | `No` | `No` |
 //! | from Germany, views `/` and `/cart` | `Yes` | `Maybe` | `Maybe`: the scan tests each event |
 //!
-//! This holds for a segment that is a whole run. A visit with several segments takes its attributes from only one of
+//! This holds for a segment that is a whole run. A visit with several segments takes each attribute from only one of
 //! them, so there is a weaker guarantee: if an event of the visit matches, at least one of its segments is not `No`.
 
 use std::sync::Arc;

@@ -16,7 +16,7 @@ use datafusion::arrow::{
     },
 };
 use jiff::{Timestamp, tz::TimeZone};
-use ringtail_analytics::{DAY_MS, FoundVisit};
+use ringtail_analytics::{DAY_MS, ReportingCurrency};
 use ringtail_proto::SiteId;
 use uuid::Uuid;
 
@@ -33,8 +33,30 @@ impl GroupScan {
     pub(super) fn archive_columns(&self, filter_columns: &[&'static str]) -> Vec<&'static str> {
         let sources = self.columns.iter().map(|column| column.archive_name);
         let visitor = self.visit_column().map(|_| "visitor");
+        let conversion =
+            self.converts_revenue()
+                .then_some(["revenue_micros", "currency", "time_ms"]);
         let others = filter_columns.iter().copied().chain(visitor);
-        sources.chain(others).collect()
+        sources
+            .chain(others)
+            .chain(conversion.into_iter().flatten())
+            .collect()
+    }
+
+    /// Returns true if the scan has a column with the converted revenue of events.
+    pub(super) fn converts_revenue(&self) -> bool {
+        self.columns
+            .iter()
+            .any(|column| matches!(column.source, ColumnSource::Reported(_)))
+    }
+
+    /// Returns the reporting currency of one of the scan's sites.
+    pub(super) fn reporting_currency(&self, site: SiteId) -> Option<ReportingCurrency> {
+        let code = self.sites.get(&site)?.0.config.reporting_currency()?;
+        Some(ReportingCurrency {
+            code,
+            rates: self.ring().metadata.exchange_rates(),
+        })
     }
 
     /// Returns a column for which the visits of the rows have to be looked up, if the scan has one.
@@ -70,7 +92,12 @@ impl GroupScan {
         }
         let columns = self.columns.iter().zip(self.schema.fields());
         let columns = columns.map(|(target, field)| {
-            let stored = filtered(target.archive_name)?;
+            let is_added = matches!(target.source, ColumnSource::Reported(_));
+            let stored = filtered(if is_added {
+                target.name
+            } else {
+                target.archive_name
+            })?;
             self.convert_column(target.source, &stored, &sites, &visits, field.data_type())
         });
         let columns = columns.collect::<Result<_>>()?;
@@ -87,7 +114,7 @@ impl GroupScan {
         source: ColumnSource,
         stored: &ArrayRef,
         sites: &dyn Fn() -> Result<ArrayRef>,
-        visits: &[Option<FoundVisit>],
+        visits: &[visit_columns::RowVisit],
         data_type: &DataType,
     ) -> Result<ArrayRef> {
         let signed = || stored.as_primitive::<Int64Type>();
@@ -120,7 +147,7 @@ impl GroupScan {
             }
             ColumnSource::Properties => Arc::new(properties(stored)),
             ColumnSource::Extra(field) => Arc::new(extras::texts(stored, field)),
-            ColumnSource::Amount => Arc::clone(stored),
+            ColumnSource::Amount | ColumnSource::Reported(_) => Arc::clone(stored),
             ColumnSource::Visit(column) => visit_columns::values(column, visits),
         })
     }

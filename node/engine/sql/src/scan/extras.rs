@@ -6,6 +6,7 @@ use datafusion::arrow::{
     array::{ArrayRef, AsArray as _, StringViewArray, StringViewBuilder},
     datatypes::Int32Type,
 };
+use ringtail_proto::{EventExtras, EventRate};
 use serde_json::Value;
 
 /// Returns one field of each row, or NULL if the row does not have it. Each distinct object is parsed at most once.
@@ -25,6 +26,19 @@ pub(super) fn texts(extras: &ArrayRef, field: &str) -> StringViewArray {
         texts.append_option(text.and_then(|text| text.as_deref()));
     }
     texts.finish()
+}
+
+/// Returns the exchange rate that the sender of a row stated.
+pub(super) fn rate(extras: &ArrayRef, row: usize) -> Option<EventRate> {
+    let extras = extras.as_dictionary_opt::<Int32Type>()?;
+    EventExtras::decode(
+        extras
+            .values()
+            .as_string::<i32>()
+            .value(extras.key(row)?)
+            .as_bytes(),
+    )?
+    .rate
 }
 
 fn read_field(object: &str, field: &str) -> Option<String> {

@@ -1,6 +1,6 @@
 //! Makes the rows of `events` agree with reports, although the archive stores events as they arrived.
 //!
-//! Refunds and `identify` calls are not counted as events. One copy of an order has the order's merged amount, and
+//! Refunds, updates and `identify` calls are not counted as events. One copy of an order has the order's merged amount, and
 //! the others have no revenue.
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -13,18 +13,29 @@ use datafusion::arrow::{
     buffer::BooleanBuffer,
     datatypes::{Int64Type, UInt32Type, UInt64Type},
 };
-use ringtail_proto::{EventFlags, EventId, EventRole, Revenue, SiteId, UnixMillis};
+use ringtail_analytics::{CopyStatus, Sale, SiteView};
+use ringtail_partition::ViewAt;
+use ringtail_proto::{CurrencyCode, EventFlags, EventId, EventRole, SiteId, UnixMillis};
 
 use super::{
     GroupScan,
     convert::{column, numbers},
     extras,
+    sale_row::limited,
 };
-use crate::error::{Result, unavailable};
+use crate::{
+    error::{Result, unavailable},
+    tables::revenue::{Amounts, RevenueColumn},
+};
 
 /// The SQL columns in which a copy of an order can differ from the stored event.
-const LEDGER_COLUMNS: [&str; 3] = ["name", "revenue", "currency"];
-const REPEAT_NAME: &str = "repeated_order";
+const LEDGER_COLUMNS: [&str; 5] = [
+    "name",
+    "revenue",
+    "currency",
+    "total_revenue",
+    "revenue_currency",
+];
 
 /// Returns the archive columns that [`apply`] needs from objects that can contain orders.
 pub(super) fn order_columns(scan: &GroupScan) -> &'static [&'static str] {
@@ -35,97 +46,166 @@ pub(super) fn order_columns(scan: &GroupScan) -> &'static [&'static str] {
     }
 }
 
-/// Returns the batch with its orders as reports count them, and the selection without refunds and `identify` calls.
+/// Returns the batch with its orders as reports count them, and the selection without the rows that are no events.
 pub(super) async fn apply(
     scan: &GroupScan,
     batch: &RecordBatch,
     selected: BooleanBuffer,
 ) -> Result<(RecordBatch, BooleanBuffer)> {
-    let rows = batch.num_rows();
+    let (counted, copies) = find_copies(scan, batch, selected).await?;
+    let mut batch = if copies.is_empty() {
+        batch.clone()
+    } else {
+        with_copies(batch, &copies)?
+    };
+    if scan.converts_revenue() {
+        batch = with_reported_revenue(scan, &batch, &copies)?;
+    }
+    Ok((batch, counted))
+}
+
+/// Returns the selected rows that are events, and the status of each row that concerns an order if the scan needs it.
+async fn find_copies(
+    scan: &GroupScan,
+    batch: &RecordBatch,
+    selected: BooleanBuffer,
+) -> Result<(BooleanBuffer, BTreeMap<usize, CopyStatus>)> {
+    let (rows, mut copies) = (batch.num_rows(), BTreeMap::new());
     let (names, users) = (
         column(batch, "name")?.as_dictionary(),
         column(batch, "user_id")?,
     );
     let extras = batch.column_by_name("extras");
     if users.null_count() == rows && extras.is_none() {
-        return Ok((batch.clone(), selected));
+        return Ok((selected, copies));
     }
     let order_ids = extras.map_or_else(
         || StringViewArray::new_null(rows),
         |extras| extras::texts(extras, "order_id"),
     );
-    let (flags, revenues) = (
-        numbers::<UInt32Type>(batch, "flags")?,
+    let flags = column(batch, "flags")?.as_primitive::<UInt32Type>();
+    let sites = column(batch, "site")?.as_primitive::<UInt64Type>();
+    let (revenues, needs_ledger) = (
         batch.column_by_name("revenue_micros"),
+        scan.selects(&LEDGER_COLUMNS),
     );
-    let (mut counted, mut orders) = (BooleanBufferBuilder::new(rows), Vec::new());
+    let mut counted = BooleanBufferBuilder::new(rows);
     counted.append_buffer(&selected);
-    let is_level_7 = |row: &usize| {
-        flags
-            .get(*row)
-            .is_some_and(|it| EventFlags(*it).is_level_7())
-    };
-    for row in selected.set_indices().filter(is_level_7) {
+    let mut snapshot: Option<ViewAt<SiteView>> = None;
+    for row in selected.set_indices() {
+        let (flags, site) = (EventFlags(flags.value(row)), SiteId(sites.value(row)));
+        if !flags.is_level_7() {
+            continue;
+        }
+        snapshot.take_if(|known| known.view.site() != site);
+        if order_ids.is_valid(row) && snapshot.is_none() {
+            snapshot = Some(scan.snapshot(site).await?);
+        }
         let role = EventRole::of(
             text(names, row).unwrap_or_default().as_bytes(),
+            snapshot
+                .as_ref()
+                .map_or(flags, |it| it.view.flags_of(flags)),
             order_ids.is_valid(row),
             revenues.is_some_and(|revenues| revenues.is_valid(row)),
             users.is_valid(row),
         );
-        match role {
-            EventRole::Plain => {}
-            EventRole::Order => orders.push(row),
-            EventRole::Refund | EventRole::Identify => counted.set_bit(row, false),
-        }
+        counted.set_bit(row, role.is_counted());
+        let status = match (role, snapshot.as_ref().filter(|_| needs_ledger)) {
+            (EventRole::Mention, Some(_)) => Some(CopyStatus::OtherName),
+            (EventRole::Order, Some(ViewAt { view, reader, .. })) => {
+                let id = column(batch, "event_id")?
+                    .as_fixed_size_binary()
+                    .value(row)
+                    .try_into()
+                    .expect("an event id has 16 bytes");
+                let time = UnixMillis(
+                    column(batch, "time_ms")?
+                        .as_primitive::<Int64Type>()
+                        .value(row),
+                );
+                view.copy_status(
+                    order_ids.value(row),
+                    EventId(u128::from_be_bytes(id)),
+                    time,
+                    reader,
+                )
+                .map_err(unavailable)?
+            }
+            _ => None,
+        };
+        copies.extend(status.map(|status| (row, status)));
     }
-    if orders.is_empty() || !scan.selects(&LEDGER_COLUMNS) {
-        return Ok((batch.clone(), counted.finish()));
-    }
-    let copies = find_copies(scan, batch, &order_ids, &orders).await?;
-    Ok((with_copies(batch, &copies)?, counted.finish()))
+    Ok((counted.finish(), copies))
 }
 
-/// The way in which reports count one copy of an order.
-struct CountedCopy {
-    is_repeat: bool,
-    revenue: Option<Revenue>,
+fn order_of(status: &CopyStatus) -> Option<&Sale> {
+    match status {
+        CopyStatus::Order(order) => Some(order),
+        _ => None,
+    }
 }
 
-/// Looks up the rows in `orders` in the ledger, and returns the results by row.
-async fn find_copies(
+/// Adds the columns with the revenue in the reporting currency.
+fn with_reported_revenue(
     scan: &GroupScan,
     batch: &RecordBatch,
-    order_ids: &StringViewArray,
-    orders: &[usize],
-) -> Result<BTreeMap<usize, CountedCopy>> {
-    let sites = column(batch, "site")?.as_primitive::<UInt64Type>();
-    let times = column(batch, "time_ms")?.as_primitive::<Int64Type>();
-    let ids = column(batch, "event_id")?.as_fixed_size_binary();
-    let mut copies = BTreeMap::new();
-    let by_site =
-        Vec::from_iter(orders.chunk_by(|one, other| sites.value(*one) == sites.value(*other)));
-    for rows in by_site {
-        let Some(first) = rows.first() else { continue };
-        let snapshot = scan.snapshot(SiteId(sites.value(*first))).await?;
-        for &row in rows {
-            let order = snapshot.view.order(order_ids.value(row), &snapshot.reader);
-            let Some(order) = order.map_err(unavailable)? else {
-                continue;
-            };
-            let id = ids.value(row).try_into().expect("an event id has 16 bytes");
-            let is_repeat = !order.has_origin(
-                EventId(u128::from_be_bytes(id)),
-                UnixMillis(times.value(row)),
-            );
-            let revenue = order.amount.filter(|_| !is_repeat);
-            copies.insert(row, CountedCopy { is_repeat, revenue });
+    copies: &BTreeMap<usize, CopyStatus>,
+) -> Result<RecordBatch> {
+    let (sites, times) = (
+        numbers::<UInt64Type>(batch, "site")?,
+        numbers::<Int64Type>(batch, "time_ms")?,
+    );
+    let (currencies, extras) = (
+        column(batch, "currency")?.as_dictionary(),
+        batch.column_by_name("extras"),
+    );
+    let rows = column(batch, "revenue_micros")?
+        .as_primitive::<Int64Type>()
+        .iter()
+        .zip(sites.iter().zip(times))
+        .enumerate();
+    let reported = rows.map(|(row, (micros, (site, time_ms)))| {
+        let amount = (
+            CurrencyCode::parse(text(currencies, row)?.as_bytes())?,
+            i128::from(micros?),
+        );
+        let Some(target) = scan.reporting_currency(SiteId(*site)) else {
+            return Some(amount);
+        };
+        match copies.get(&row) {
+            Some(copy) => order_of(copy)?.reported_amount(Some(&target)),
+            None => Some(target.convert(
+                amount,
+                extras.and_then(|extras| extras::rate(extras, row)).as_ref(),
+                UnixMillis(*time_ms),
+            )),
         }
-    }
-    Ok(copies)
+    });
+    let reported = Vec::from_iter(reported.map(|amount| {
+        Amounts::from_iter(
+            amount
+                .map(limited)
+                .map(|(currency, micros)| (currency.to_string(), micros)),
+        )
+    }));
+    let added = [
+        ("total_revenue", RevenueColumn::Amount),
+        ("revenue_currency", RevenueColumn::Currency),
+    ]
+    .map(|(name, part)| (name, part.values(reported.iter().cloned())));
+    let names = batch
+        .schema_ref()
+        .fields()
+        .iter()
+        .map(|field| field.name().as_str());
+    Ok(RecordBatch::try_from_iter(
+        names.zip(batch.columns().iter().cloned()).chain(added),
+    )?)
 }
 
 /// Replaces the revenue of the copies, and renames the repeats that are not page views.
-fn with_copies(batch: &RecordBatch, copies: &BTreeMap<usize, CountedCopy>) -> Result<RecordBatch> {
+fn with_copies(batch: &RecordBatch, copies: &BTreeMap<usize, CopyStatus>) -> Result<RecordBatch> {
     let (schema, mut columns) = (batch.schema(), batch.columns().to_vec());
     for (field, column) in schema.fields().iter().zip(&mut columns) {
         let rows = (0..batch.num_rows()).map(|row| (row, copies.get(&row)));
@@ -133,28 +213,25 @@ fn with_copies(batch: &RecordBatch, copies: &BTreeMap<usize, CountedCopy>) -> Re
             "revenue_micros" => {
                 let amounts = rows.zip(column.as_primitive::<Int64Type>());
                 let amounts = amounts.map(|((_, copy), stored)| match copy {
-                    Some(copy) => Some(copy.revenue?.amount_micros),
+                    Some(copy) => Some(order_of(copy)?.amount?.amount_micros),
                     None => stored,
                 });
                 Arc::new(amounts.collect::<Int64Array>())
             }
             "currency" => {
                 let currencies = rows.map(|(row, copy)| match copy {
-                    Some(copy) => Some(copy.revenue.as_ref()?.currency.as_str()),
+                    Some(copy) => Some(order_of(copy)?.amount.as_ref()?.currency.as_str()),
                     None => text(column.as_dictionary(), row),
                 });
                 Arc::new(currencies.collect::<Int32DictionaryArray>())
             }
-            "name" if copies.values().any(|copy| copy.is_repeat) => {
-                let names =
-                    rows.map(
-                        |(row, copy)| match (copy, text(column.as_dictionary(), row)) {
-                            (Some(copy), Some(name)) if copy.is_repeat && name != "pageview" => {
-                                Some(REPEAT_NAME)
-                            }
-                            (_, name) => name,
-                        },
-                    );
+            "name" if copies.values().any(|copy| copy.name().is_some()) => {
+                let names = rows.map(|(row, copy)| {
+                    let name = text(column.as_dictionary(), row);
+                    copy.and_then(CopyStatus::name)
+                        .filter(|_| name != Some("pageview"))
+                        .or(name)
+                });
                 Arc::new(names.collect::<Int32DictionaryArray>())
             }
             _ => continue,

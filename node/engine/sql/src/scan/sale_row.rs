@@ -6,7 +6,7 @@ use datafusion::arrow::array::{
     ArrayRef, Decimal128Array, Int32DictionaryArray, Int64Array, RecordBatch, UInt64Array,
 };
 use ringtail_analytics::{ReportingCurrency, Sale};
-use ringtail_proto::{CurrencyCode, EventItem, SiteId};
+use ringtail_proto::{CurrencyCode, EventItem, OrderDetails, SiteId};
 
 use crate::{
     error::{Result, SqlErrorKind},
@@ -28,12 +28,14 @@ pub(super) struct SaleRow<'a> {
     /// `None` if a refund cannot be expressed in the currency of `revenue`.
     refunds: Option<i128>,
     quantity: i64,
+    details: OrderDetails,
 }
 
 impl<'a> SaleRow<'a> {
     pub(super) fn of_order(
         order: &'a Sale,
         refunds: &[Sale],
+        details: OrderDetails,
         target: Option<&ReportingCurrency>,
     ) -> Self {
         let reported = |sale: &Sale| sale.reported_amount(target).map(limited);
@@ -47,6 +49,7 @@ impl<'a> SaleRow<'a> {
             currency: order.amount.map(|amount| amount.currency),
             revenue,
             refunds: refunds.sum(),
+            details,
             quantity: order
                 .items
                 .iter()
@@ -67,12 +70,13 @@ impl<'a> SaleRow<'a> {
             currency: order.item_currency,
             revenue: order.reported_item_amount(item, target).map(limited),
             refunds: None,
+            details: OrderDetails::default(),
             quantity: item.quantity.into(),
         }
     }
 }
 
-fn limited((currency, micros): (CurrencyCode, i128)) -> (CurrencyCode, i128) {
+pub(super) fn limited((currency, micros): (CurrencyCode, i128)) -> (CurrencyCode, i128) {
     (currency, micros.clamp(-MICROS_MAX, MICROS_MAX))
 }
 
@@ -118,6 +122,10 @@ fn column<'a>(site: SiteId, rows: &'a [SaleRow<'a>], name: &str) -> Result<Array
         "name" => texts(|row| Some(&row.item?.name)),
         "category" => texts(|row| Some(&row.item?.category)),
         "variant" => texts(|row| Some(&row.item?.variant)),
+        "coupon" => texts(|row| Some(&row.details.coupon)),
+        "discount" => amounts(|row| row.details.discount_micros.map(i128::from)),
+        "tax" => amounts(|row| row.details.tax_micros.map(i128::from)),
+        "shipping" => amounts(|row| row.details.shipping_micros.map(i128::from)),
         "quantity" => integers(|row| row.quantity),
         "amount" => amounts(|row| row.amount.map(i128::from)),
         "currency" => texts(|row| Some(row.currency.as_ref()?.as_str())),

@@ -7,7 +7,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ringtail_analytics::{HOUR_MS, ReportingCurrency, Sale, SiteView};
 use ringtail_metadata::Site;
 use ringtail_partition::ViewAt;
-use ringtail_proto::{HourStart, UnixMillis};
+use ringtail_proto::{HourStart, OrderDetails, UnixMillis};
 
 use super::{
     Chunk, Chunks, GroupScan, PREFETCH_COUNT,
@@ -37,14 +37,11 @@ async fn read_site(scan: Arc<GroupScan>, site: Arc<Site>, rowset: Rowset) -> Res
     let snapshot = scan.snapshot(site.id).await?;
     let times = (UnixMillis(scan.times.0), UnixMillis(scan.times.1));
     let hours = snapshot.view.sales_hours(times, &snapshot.reader);
-    let rates = scan.ring().metadata.exchange_rates();
+
     let mut reader = SalesReader {
         scan: Arc::clone(&scan),
         rowset,
-        currency: site
-            .config
-            .reporting_currency()
-            .map(|code| ReportingCurrency { code, rates }),
+        currency: scan.reporting_currency(site.id),
         hours: hours.map_err(unavailable)?,
         snapshot,
     };
@@ -80,7 +77,12 @@ impl SalesReader {
                         .map(|item| SaleRow::of_item(order, item, currency)),
                 );
             } else {
-                rows.push(SaleRow::of_order(order, &self.refunds(order)?, currency));
+                rows.push(SaleRow::of_order(
+                    order,
+                    &self.refunds(order)?,
+                    self.details(order)?,
+                    currency,
+                ));
             }
         }
         sales_batch(
@@ -108,6 +110,19 @@ impl SalesReader {
             }
         }
         Ok(orders)
+    }
+
+    /// Like [`Self::refunds`], for the further fields of an order.
+    fn details(&self, order: &Sale) -> Result<OrderDetails> {
+        if !self
+            .scan
+            .selects(&["coupon", "discount", "tax", "shipping"])
+        {
+            return Ok(OrderDetails::default());
+        }
+        let ViewAt { view, reader, .. } = &self.snapshot;
+        view.order_details(&order.order_id, reader)
+            .map_err(unavailable)
     }
 
     /// Returns the refunds of an order if the scan needs them, because each order costs a lookup.

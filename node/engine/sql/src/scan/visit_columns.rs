@@ -20,6 +20,8 @@ use crate::{
 const CACHED_SEGMENTS_MAX: u64 = 256 << 10;
 
 type HourKey = (SiteId, HourStart);
+/// A row's own visitor, and its visit unless the row is a late event that was not merged yet.
+pub(super) type RowVisit = (VisitorId, Option<FoundVisit>);
 
 /// The hours that a scan has read most recently. A busy hour is needed for many batches.
 pub(super) struct HourVisitsCache(Cache<HourKey, Arc<HourVisits>, SegmentCount>);
@@ -48,7 +50,7 @@ impl GroupScan {
         sites: &[u64],
         visitors: &[u64],
         times: &[i64],
-    ) -> Result<Vec<Option<FoundVisit>>> {
+    ) -> Result<Vec<RowVisit>> {
         let mut found = Vec::with_capacity(sites.len());
         let mut sources = self.columns.iter().map(|column| column.source);
         let has_revenue =
@@ -57,14 +59,20 @@ impl GroupScan {
         for (site, rows) in site_runs(sites) {
             let snapshot = self.snapshot(site).await?;
             let mut finder = VisitFinder::new(&snapshot.view, |hour| {
-                let read = || snapshot.view.hour_visits(hour, &snapshot.reader);
+                let read = || {
+                    let mut visits = snapshot.view.hour_visits(hour, &snapshot.reader)?;
+                    if let Some(target) = self.reporting_currency(site).filter(|_| has_revenue) {
+                        visits.convert_revenue(&target, &snapshot.view, &snapshot.reader)?;
+                    }
+                    Ok(visits)
+                };
                 let cache = &self.hour_visits.0;
                 cache.get_or_insert_with(&(site, hour), || read().map(Arc::new))
             })
             .with_revenue(has_revenue);
             for (visitor, time) in keys.by_ref().take(rows) {
                 let visit = finder.find(VisitorId(*visitor), UnixMillis(*time));
-                found.push(visit.map_err(unavailable)?);
+                found.push((VisitorId(*visitor), visit.map_err(unavailable)?));
             }
         }
         Ok(found)
@@ -72,8 +80,8 @@ impl GroupScan {
 }
 
 /// Returns one column of the visits that [`GroupScan::find_visits`] has found.
-pub(super) fn values(column: VisitColumn, visits: &[Option<FoundVisit>]) -> ArrayRef {
-    let visits = || visits.iter().map(Option::as_ref);
+pub(super) fn values(column: VisitColumn, rows: &[RowVisit]) -> ArrayRef {
+    let visits = || rows.iter().map(|(_, visit)| visit.as_ref());
     let texts = |select: fn(&Acquisition) -> &Text| -> ArrayRef {
         let texts = visits().map(|visit| Some(&**select(visit?.acquisition.as_ref()?)));
         let texts = texts.map(|text: Option<&str>| text.filter(|text| !text.is_empty()));
@@ -81,8 +89,20 @@ pub(super) fn values(column: VisitColumn, visits: &[Option<FoundVisit>]) -> Arra
     };
     match column {
         VisitColumn::Id => {
-            let ids = visits().map(|visit| Some(visit?.id.cast_signed()));
+            let ids = visits().map(|visit| Some(visit?.id?.cast_signed()));
             Arc::new(ids.collect::<Int64Array>())
+        }
+        VisitColumn::Visitor | VisitColumn::Buyer => {
+            let visitors = rows.iter().map(|(own, visit)| {
+                let counted = visit.as_ref().map_or(Some(*own), |visit| visit.visitor);
+                Some(
+                    counted
+                        .or(matches!(column, VisitColumn::Buyer).then_some(*own))?
+                        .0
+                        .cast_signed(),
+                )
+            });
+            Arc::new(visitors.collect::<Int64Array>())
         }
         VisitColumn::Source => texts(|acquisition| &acquisition.source),
         VisitColumn::Channel => texts(|acquisition| &acquisition.channel),

@@ -51,12 +51,18 @@ pub(crate) enum ColumnSource {
     Extra(&'static str),
     /// Unix milliseconds, which identify a visit together with the site and the visitor.
     Visit(VisitColumn),
+    /// A part of an event's revenue, converted as in reports. The scan adds it to the batch under the column's own name.
+    Reported(RevenueColumn),
 }
 
 /// A value of the visit that a row belongs to. The archive does not have it, so it is read from the site's state.
 #[derive(Clone, Copy)]
 pub(crate) enum VisitColumn {
     Id,
+    /// The visitor that reports count, or NULL outside a visit.
+    Visitor,
+    /// Like `Visitor`, but the row keeps its own visitor outside a visit.
+    Buyer,
     Source,
     Channel,
     Campaign,
@@ -108,7 +114,7 @@ static EVENTS: &[Column] = with_attributes![
     column("site", "site", ColumnSource::Site),
     column("time", "time_ms", ColumnSource::Instant),
     column("day", "time_ms", ColumnSource::Day),
-    column("visitor", "visitor", ColumnSource::Hash),
+    column("visitor", "time_ms", ColumnSource::Visit(VisitColumn::Visitor)),
     text("name"),
     text("page"),
     text("hostname"),
@@ -124,6 +130,8 @@ static EVENTS: &[Column] = with_attributes![
     extra("order_id"),
     extra("title"),
     extra("search_term"),
+    column("total_revenue", "revenue_micros", ColumnSource::Reported(RevenueColumn::Amount)),
+    column("revenue_currency", "currency", ColumnSource::Reported(RevenueColumn::Currency)),
 ];
 
 static VISITS: &[Column] = with_attributes![
@@ -144,21 +152,22 @@ static VISITS: &[Column] = with_attributes![
     visit_revenue(RevenueColumn::ByCurrency),
 ];
 
-/// Lists the columns of `orders` or `items`, between those that identify the order and those of its visit.
+/// Lists the columns of `orders` or `items`, after those that identify the order. Those of its visit replace the semicolon.
 macro_rules! with_order {
-    ($($own:expr,)*) => {
+    ($($own:expr),*; $($later:expr,)*) => {
         &[
             column("site", "site", ColumnSource::Site),
             column("time", "time_ms", ColumnSource::Instant),
             column("day", "time_ms", ColumnSource::Day),
             text("order_id"),
-            column("visitor", "visitor", ColumnSource::Hash),
+            column("visitor", "origin_ms", ColumnSource::Visit(VisitColumn::Buyer)),
             text("user_id"),
             $($own,)*
             column("visit_id", "origin_ms", ColumnSource::Visit(VisitColumn::Id)),
             column("visit_source", "origin_ms", ColumnSource::Visit(VisitColumn::Source)),
             column("visit_channel", "origin_ms", ColumnSource::Visit(VisitColumn::Channel)),
             column("visit_campaign", "origin_ms", ColumnSource::Visit(VisitColumn::Campaign)),
+            $($later,)*
         ]
     };
 }
@@ -170,7 +179,11 @@ static ORDERS: &[Column] = with_order![
     amount("refunds"),
     amount("net_revenue"),
     text("revenue_currency"),
-    column("item_quantity", "quantity", ColumnSource::Count),
+    column("item_quantity", "quantity", ColumnSource::Count);
+    text("coupon"),
+    amount("discount"),
+    amount("tax"),
+    amount("shipping"),
 ];
 
 static ITEMS: &[Column] = with_order![
@@ -182,7 +195,7 @@ static ITEMS: &[Column] = with_order![
     text("currency"),
     column("quantity", "quantity", ColumnSource::Count),
     column("item_revenue", "gross_revenue", ColumnSource::Amount),
-    text("revenue_currency"),
+    text("revenue_currency");
 ];
 
 impl Rowset {
@@ -223,13 +236,17 @@ pub(crate) fn schema<'a>(
             }
             ColumnSource::Instant => (instant(zone), false),
             ColumnSource::Day => (DataType::Date32, false),
-            ColumnSource::Hash | ColumnSource::Count => (DataType::Int64, false),
+            ColumnSource::Hash | ColumnSource::Count | ColumnSource::Visit(VisitColumn::Buyer) => {
+                (DataType::Int64, false)
+            }
             ColumnSource::Seconds => (DataType::Float64, false),
             ColumnSource::Flag => (DataType::Boolean, false),
             ColumnSource::Money => (DataType::Decimal128(19, 6), true),
             ColumnSource::Amount => (RevenueColumn::Amount.data_type(), true),
-            ColumnSource::Visit(VisitColumn::Id) => (DataType::Int64, true),
-            ColumnSource::Visit(VisitColumn::Revenue(part)) => (part.data_type(), true),
+            ColumnSource::Visit(VisitColumn::Id | VisitColumn::Visitor) => (DataType::Int64, true),
+            ColumnSource::Visit(VisitColumn::Revenue(part)) | ColumnSource::Reported(part) => {
+                (part.data_type(), true)
+            }
             ColumnSource::Visit(_) => (DataType::Utf8View, true),
         };
         Field::new(column.name, data_type, is_nullable)

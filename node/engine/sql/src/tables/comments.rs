@@ -31,6 +31,15 @@ fn comment(table: &str, column: &str) -> Option<String> {
 
 fn of_events(column: &str) -> Option<&'static str> {
     Some(match column {
+        "visitor" => {
+            "The visitor of the event's visit, as in reports. NULL if nobody was present. Do not sum."
+        }
+        "total_revenue" => {
+            "The revenue after conversion, as in reports. Sum it per revenue_currency."
+        }
+        "revenue_currency" => {
+            "The site's reporting currency, or the event's own currency if there is no rate."
+        }
         "time" => "The time of the event.",
         "name" => "The name of the event, which is pageview for a page view.",
         "page" => "The path of the page.",
@@ -91,6 +100,10 @@ fn of_orders(column: &str) -> Option<&'static str> {
         "net_revenue" => "The gross_revenue minus the refunds. Sum it per revenue_currency.",
         "revenue_currency" => {
             "The site's reporting currency, or the order's own currency if there is no rate."
+        }
+        "coupon" => "The discount code.",
+        "discount" | "tax" | "shipping" => {
+            "The amount that the shop stated for the whole order. Sum it per currency."
         }
         "item_quantity" => "The number of units in the order. May be summed.",
         "visit_id" => return of_events(column),

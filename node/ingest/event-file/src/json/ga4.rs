@@ -235,6 +235,9 @@ fn add_sale(
             .known()
             .into();
     }
+    if !event.extras.order_id.is_empty() && options.has_order_records {
+        event.extras.order.get_or_insert_default().is_relayed = true;
+    }
     let (local, dollars) = match &*event.name {
         "refund" => (sale.refund_value, sale.refund_value_in_usd),
         _ => (sale.purchase_revenue, sale.purchase_revenue_in_usd),

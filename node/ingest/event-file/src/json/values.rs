@@ -154,7 +154,7 @@ mod tests {
         for (quantity, expected) in [
             ("2", Some(2)),
             (r#""1,000""#, Some(1_000)),
-            ("1.5", Some(0)),
+            ("1.5", Some(1)),
             ("0", Some(0)),
             ("null", Some(1)),
             ("-1", None),

@@ -22,6 +22,10 @@ pub(super) enum TableSchema {
 }
 
 impl TableSchema {
+    pub(super) const fn is_of_orders(self) -> bool {
+        matches!(self, Self::Orders | Self::Shopify)
+    }
+
     /// Returns `None` if the keys lack a required column.
     pub(super) fn of(keys: &[String]) -> Option<Self> {
         let has_key = |key: &str| keys.iter().any(|it| it == key);
@@ -72,6 +76,16 @@ impl Columns {
         {
             *position = match (schema, field) {
                 (TableSchema::Shopify, Field::OrderId) => find("name"),
+                (TableSchema::Shopify, Field::OtherId) => find("id"),
+                (
+                    TableSchema::Events,
+                    Field::OtherId
+                    | Field::Coupon
+                    | Field::Discount
+                    | Field::Tax
+                    | Field::Shipping
+                    | Field::UpdateTime,
+                ) => None,
                 (TableSchema::Shopify, Field::Name | Field::Id | Field::Visitor) => None,
                 // Shopify's `Source` is the sales channel.
                 (TableSchema::Shopify | TableSchema::Export, Field::UtmSource) => find("utmsource"),

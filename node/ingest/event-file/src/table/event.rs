@@ -2,12 +2,13 @@
 
 use std::borrow::Cow;
 
-use ringtail_proto::{EventExtras, EventItem, EventRate};
+use ringtail_proto::{EventExtras, EventItem, EventRate, is_placeholder_id};
 use ringtail_table::TableError;
 
 use super::{cells::Cells, columns::TableSchema, field::Field};
 use crate::{
     ExportedFields, FileEvent,
+    export::{read_order_details, read_presence},
     json::values::{parse, read_items, read_properties},
 };
 
@@ -50,12 +51,14 @@ impl<'a> Cells<'a> {
             scroll_depth: self.number(Field::ScrollDepth, 0)?,
             engaged_ms: self.number(Field::EngagedMs, 0)?,
             is_passive: self.flag(Field::Interactive)? == Some(false),
+            presence: read_presence(self.get(Field::Presence))
+                .map_err(|cause| self.error(Field::Presence, cause))?,
             exported: self.exported()?,
             ..FileEvent::default()
         };
         self.add_properties(&mut event)?;
-        // Shops give all guests the customer id 0.
-        if event.user_id == "0" && self.columns.schema == TableSchema::Orders {
+        // Shops give all guests one customer id, such as 0.
+        if is_placeholder_id(event.user_id.as_bytes()) && self.columns.schema.is_of_orders() {
             event.user_id = Cow::default();
         }
         // An email address identifies a returning buyer. A visitor id is stored only as a hash, unlike a user id.
@@ -94,25 +97,29 @@ impl<'a> Cells<'a> {
     }
 
     /// Returns the product in the row's item columns. It has no id and name if the row only states a price.
-    /// Returns `None` if the quantity is fractional.
-    pub(super) fn item(&self) -> Result<Option<EventItem>, TableError> {
+    /// A fractional quantity is one unit with the price of the whole line.
+    pub(super) fn item(&self) -> Result<EventItem, TableError> {
         let thousandths = self.quantity_thousandths()?;
-        if !thousandths.is_multiple_of(1_000) {
-            return Ok(None);
-        }
-        let quantity = u32::try_from(thousandths / 1_000)
-            .map_err(|_| self.invalid(Field::ItemQuantity, "is out of range"))?;
-        let line_total = self.amount(Field::LineTotal)?;
-        Ok(Some(EventItem {
+        let (quantity, price_micros) = if thousandths.is_multiple_of(1_000) {
+            let quantity = u32::try_from(thousandths / 1_000)
+                .map_err(|_| self.invalid(Field::ItemQuantity, "is out of range"))?;
+            let line_total = self.amount(Field::LineTotal)?;
+            (
+                quantity,
+                self.amount(Field::ItemPrice)?
+                    .or_else(|| line_total?.checked_div(quantity.into())),
+            )
+        } else {
+            (1, self.line_amount()?)
+        };
+        Ok(EventItem {
             id: self.text(Field::ItemId).into(),
             name: self.text(Field::ItemName).into(),
             category: self.text(Field::ItemCategory).into(),
             variant: self.text(Field::ItemVariant).into(),
-            price_micros: self
-                .amount(Field::ItemPrice)?
-                .or_else(|| line_total?.checked_div(quantity.into())),
+            price_micros,
             quantity,
-        }))
+        })
     }
 
     /// Returns the line total, or the price multiplied by the quantity.
@@ -170,6 +177,9 @@ impl<'a> Cells<'a> {
             lcp_ms: self.number(Field::Lcp, 0)?,
             inp_ms: self.number(Field::Inp, 0)?,
             cls_thousandths: self.number(Field::Cls, 3)?,
+            order: read_order_details(self.get(Field::OrderDetails))
+                .map_err(|cause| self.error(Field::OrderDetails, cause))?,
+            sent_name: self.text(Field::SentName).into(),
         })
     }
 

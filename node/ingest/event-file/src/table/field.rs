@@ -46,6 +46,7 @@ fields! {
     Title: "title pagetitle",
     SearchTerm: "searchterm",
     Interactive: "interactive",
+    Presence: "presence",
     ScrollDepth: "scrolldepth",
     EngagedMs: "engagedms",
     Lcp: "lcp",
@@ -64,6 +65,12 @@ fields! {
     Refunded: "refundedamount refundamount amountrefunded orderrefundamount totalrefunded refunded refunds \
         refund",
     RefundTime: "refundedat refunddate",
+    UpdateTime: "updatedat modifiedat datemodified",
+    OtherId: "otherid",
+    Coupon: "coupon couponcode discountcode promocode",
+    Discount: "orderdiscount discountamount discounttotal totaldiscounts cartdiscountamount discount",
+    Tax: "ordertax ordertotaltaxamount taxes taxtotal totaltax taxamount tax",
+    Shipping: "ordershipping ordershippingamount shippingtotal shippingamount shipping",
     Items: "items",
     ItemId: "lineitemsku sku itemid productid itemsku productsku stockcode",
     ItemName: "lineitemname itemname productname producttitle product item description",
@@ -81,6 +88,8 @@ fields! {
     FollowsUser: "followsuser",
     Trusted: "trusted",
     Anonymous: "anonymous",
+    OrderDetails: "orderdetails",
+    SentName: "sentname",
 }
 
 impl Field {

@@ -11,6 +11,7 @@ use super::{
     columns::TableSchema,
     field::Field,
     refunds::RefundReader,
+    statement::StatementWriter,
 };
 use crate::{FileEvent, FileRecord, record::RecordSink};
 
@@ -59,16 +60,12 @@ impl<'a> RowGroup<'a> {
         &self,
         file_scope: Option<AmountScope>,
         refunds: &RefundReader<'a>,
+        statements: Option<&mut StatementWriter>,
         sink: &mut RecordSink<'_>,
     ) -> Result<(), TableError> {
         let (first, line) = (&self.first, self.first.row.line);
         let mut event = first.event()?;
-        if event.name.is_empty()
-            && matches!(
-                first.columns.schema,
-                TableSchema::Orders | TableSchema::Shopify
-            )
-        {
+        if event.name.is_empty() && first.columns.schema.is_of_orders() {
             return Err(first.error(Field::OrderId, "the order id is missing"));
         }
         if let Some(row) = self.others.iter().find(|row| self.has_other_status(row)) {
@@ -79,15 +76,31 @@ impl<'a> RowGroup<'a> {
             && matches!(&*event.name, "purchase" | "refund")
             && self.rows().any(Cells::is_cancelled)
         {
-            sink(line, FileRecord::Skipped("cancelled_order"));
+            // The amount only tells the order from another store's, so an invalid one is no error.
+            _ = self.add_revenue(&mut event, file_scope.unwrap_or(AmountScope::Order));
+            let cancellation = statements
+                .filter(|_| event.name == "purchase")
+                .map(|it| it.cancellation(self, event));
+            sink(
+                line,
+                cancellation.map_or(FileRecord::Skipped("cancelled_order"), FileRecord::Event),
+            );
             return Ok(());
         }
         let scope = match self.amount_scope() {
             Some(AmountScope::Ambiguous) => file_scope.unwrap_or(AmountScope::Ambiguous),
             scope => scope.unwrap_or(AmountScope::Order),
         };
-        self.add_items(&mut event, sink)?;
-        self.add_revenue(&mut event, scope)?;
+        self.add_items(&mut event)?;
+        // Shopify states the total and the currency in one row, which can be in another chunk.
+        let is_continuation = statements.is_some()
+            && first.columns.schema == TableSchema::Shopify
+            && first.columns.has(Field::Total)
+            && first.get(Field::Total).is_empty()
+            && first.get(Field::Currency).is_empty();
+        if !is_continuation {
+            self.add_revenue(&mut event, scope)?;
+        }
         if scope == AmountScope::Ambiguous {
             let problem = "repeats within the order and was counted once; if it is the amount of each item, undo the import \
                            and name the column `line_total`";
@@ -99,11 +112,14 @@ impl<'a> RowGroup<'a> {
         if event.name != "purchase" || !has_order {
             sink(line, FileRecord::Event(event));
         } else {
-            // The id lets a later export of the same order count as a duplicate, even if its details have changed.
+            // Without an edition, this id makes a later copy of the order a duplicate.
             if event.id.is_empty() {
                 event.id = format!("order {}", event.extras.order_id).into();
             }
-            let refund = refunds.read(self, &event, scope)?;
+            let mut refund = refunds.read(self, &event, scope)?;
+            if let Some(statements) = statements {
+                statements.order(self, &mut event, &mut refund)?;
+            }
             for event in [event].into_iter().chain(refund) {
                 sink(line, FileRecord::Event(event));
             }
@@ -158,19 +174,9 @@ impl<'a> RowGroup<'a> {
         Ok((totals, line_amounts))
     }
 
-    fn add_items(
-        &self,
-        event: &mut FileEvent<'_>,
-        sink: &mut RecordSink<'_>,
-    ) -> Result<(), TableError> {
+    fn add_items(&self, event: &mut FileEvent<'_>) -> Result<(), TableError> {
         for row in self.rows() {
-            let Some(item) = row.item()? else {
-                let problem =
-                    "is not a whole number, so the item is omitted; its amount still counts";
-                let warning = row.invalid(Field::ItemQuantity, problem);
-                sink(warning.line, FileRecord::Warning(warning.cause));
-                continue;
-            };
+            let item = row.item()?;
             // A negative price is a discount, which only lowers the amount.
             let is_product = !(item.id.is_empty() && item.name.is_empty())
                 && item.price_micros.is_none_or(|it| it >= 0);

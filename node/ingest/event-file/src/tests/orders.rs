@@ -106,10 +106,10 @@ fn repeated_header_ends_an_order() {
 }
 
 #[test]
-fn fractional_quantity_omits_only_the_item() {
+fn fractional_quantity_is_one_unit() {
     check(
         "order,item,price,qty",
         "1,A,10,1.5\n1,B,2,1",
-        &["2 warning: column `qty`", "1 17 CHF 1xB"],
+        &["1 17 CHF 1xA 1xB"],
     );
 }

@@ -43,9 +43,31 @@ pub struct StatedDevice<'a> {
     pub model: &'a str,
 }
 
-impl StatedDevice<'_> {
+impl<'a> StatedDevice<'a> {
+    /// Reads a user agent such as `Darwin/23.4.0 (iPhone15,2; iOS 17.4) MatomoTrackerSDK/7.7`.
+    pub(crate) fn of_matomo_app(user_agent: &'a str) -> Option<Self> {
+        let (platform, _) = user_agent
+            .strip_prefix("Darwin")?
+            .split_once(") MatomoTrackerSDK")?;
+        let (model, system) = platform.split_once('(')?.1.split_once("; ")?;
+        let (os, os_version) = system.rsplit_once(' ')?;
+        Some(Self {
+            os,
+            os_version,
+            model,
+        })
+    }
+
     /// Fills the fields that the user agent left empty. Returns `None` if nothing changes. Unknown names are ignored.
     pub(crate) fn complete(self, client: &ClientInfo) -> Option<ClientInfo> {
+        // A Mac app's web view has the same user agent as Apple Mail, which runs no SDK.
+        if !self.os.is_empty() && client.browser.as_str() == "Apple Mail" {
+            return Some(ClientInfo {
+                browser: Text::default(),
+                browser_version: Text::default(),
+                ..client.clone()
+            });
+        }
         if self == Self::default() || !(client.os.is_empty() || client.device.is_empty()) {
             return None;
         }

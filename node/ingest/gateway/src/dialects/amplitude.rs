@@ -124,13 +124,13 @@ fn read<'a>(json: Value<'a>, batch_defaults: &SdkEvent<'a>, emit: Emit<'_>) {
         "revenue_amount" => EventKind::Action("purchase".into()),
         _ => EventKind::Action(name),
     };
-    let (product, order) = (line_total(&event, &item), line_order_id(&event, &item));
+    let product = line_total(&event, &item);
     let mut event = event.checked(json);
     event.shop.revenue = event
         .shop
         .revenue
         .or(product.as_deref().unwrap_or_default().into());
-    event.shop.order_id = order.as_deref().unwrap_or_default().into();
+    event.shop.line = line_id(&event, &item).unwrap_or_default();
     if item.id.is_present() {
         event.shop.add_item(item);
     }
@@ -145,6 +145,7 @@ fn read_properties<'a>(properties: Value<'a>, event: &mut SdkEvent<'a>, item: &m
             Some("Page URL" | "Page Path") => event.url = event.url.or(value),
             Some("Page Title" | "Screen Name") => event.title = value,
             Some("Previous Page Location") => event.referrer = event.referrer.or(value),
+            Some("Link URL") => event.link = value,
             Some("LCP") => event.vitals[0] = vital(value),
             Some("INP") => event.vitals[1] = vital(value),
             Some("CLS") => event.vitals[2] = vital(value),
@@ -184,12 +185,10 @@ fn line_total(event: &SdkEvent<'_>, item: &ItemFields<'_>) -> Option<String> {
     Some(format!("{total:.6}"))
 }
 
-/// Returns the id under which one line of an order is counted. The lines arrive as separate sales, possibly in separate
-/// requests, and would be taken for copies of each other if they had the same order id. Two lines may have the same
-/// product, so the event's id is preferred if it is short enough to be part of an order id.
-fn line_order_id(event: &SdkEvent<'_>, item: &ItemFields<'_>) -> Option<String> {
+/// Returns the id of the line, if the event is one line of an order. Two lines may have the same product, so the event's id
+/// is preferred if it is short.
+fn line_id<'a>(event: &SdkEvent<'a>, item: &ItemFields<'a>) -> Option<Value<'a>> {
     let fallback = Some(item.id.or(item.price)).filter(|value| value.is_present())?;
     let id = Some(event.id).filter(|id| id.raw().len() <= LINE_ID_BYTES_MAX);
-    let line = id.unwrap_or_default().or(fallback).text();
-    Some(format!("{}/{line}", event.order_id_property()?.text()))
+    Some(id.unwrap_or_default().or(fallback))
 }

@@ -27,6 +27,7 @@ use uuid::Uuid;
 use super::{
     collector_extras::add_extras,
     collector_messages::{LimitedMessages, status},
+    order_fields,
 };
 use crate::{
     CollectError, CommittedBatch, Gateway, Hit, PrivacySignals, RequestContext,
@@ -377,7 +378,6 @@ pub(crate) fn hit<'a>(
         screen_width: event.screen_width,
         properties,
         revenue,
-        is_interactive: event.interactive.unwrap_or(true),
         signals: PrivacySignals {
             // A client with a write key is assumed to have obtained consent unless it states otherwise.
             consent: event.consent.or(sender.is_trusted.then_some(true)),
@@ -388,6 +388,10 @@ pub(crate) fn hit<'a>(
     };
     hit.set_engagement(event.scroll_depth, Some(event.engaged_ms));
     add_extras(event, &mut hit);
+    if let Some(order) = &event.order {
+        order_fields::add_message(order, &mut hit);
+    }
+    hit.set_presence(Ok(Cow::Borrowed(&event.presence)), event.interactive);
     let claims = VisitorClaims {
         visitor: some_text(&event.visitor),
         user_agent: Cow::Borrowed(event.user_agent.as_str()),

@@ -9,7 +9,7 @@ use ringtail_proto::UnixMillis;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::extras::JsonExtras;
+use super::{extras::JsonExtras, order_fields};
 use crate::{
     batch::EnrichedBatch,
     body,
@@ -105,6 +105,8 @@ pub(crate) struct BodyEvent<'a> {
     title: JsonValue<'a>,
     search_term: JsonValue<'a>,
     vitals: JsonValue<'a>,
+    presence: JsonValue<'a>,
+    order: JsonValue<'a>,
 }
 
 impl<'a> BodyEvent<'a> {
@@ -160,7 +162,6 @@ impl<'a> BodyEvent<'a> {
                 .unwrap_or_default(),
             properties: ignored_fields.partial_value(OptionalField::Props, self.props.properties()),
             revenue: ignored_fields.value_or_ignore(OptionalField::Revenue, self.revenue.revenue()),
-            is_interactive: is_interactive.unwrap_or(true),
             signals: PrivacySignals {
                 consent: self.consent.consent(),
                 ..sender.context.signals
@@ -182,6 +183,8 @@ impl<'a> BodyEvent<'a> {
             vitals: self.vitals,
         };
         extras.add_to(&mut hit);
+        order_fields::add_json(self.order, &mut hit);
+        hit.set_presence(self.presence.string(), is_interactive);
         sender.attribute(&mut hit, claims)?;
         Ok(hit)
     }

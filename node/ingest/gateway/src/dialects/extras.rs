@@ -111,7 +111,7 @@ fn parse_float(text: &str) -> Result<Option<f64>, InvalidValue> {
 }
 
 /// Parses an object. Serde alone would also accept an array as the fields in order.
-fn parse_object<'a, T: Deserialize<'a>>(json: &'a str) -> Result<T, InvalidValue> {
+pub(super) fn parse_object<'a, T: Deserialize<'a>>(json: &'a str) -> Result<T, InvalidValue> {
     if json.trim_start().starts_with('{') {
         serde_json::from_str(json).map_err(|_| InvalidValue)
     } else {

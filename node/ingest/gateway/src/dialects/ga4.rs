@@ -12,8 +12,8 @@ pub(super) use validation::ValidationDialect;
 
 use crate::sdk::{EventKind, SdkEvent, Value};
 
-/// Returns the meaning of an event's name.
-fn kind<'a>(name: Value<'a>, event: &SdkEvent<'a>) -> EventKind<'a> {
+/// Returns the meaning of an event's name, and reads the sample of a Web Vital.
+fn kind<'a>(name: Value<'a>, event: &mut SdkEvent<'a>) -> EventKind<'a> {
     match name.raw() {
         "" => EventKind::invalid("name", "is required"),
         "page_view" => EventKind::PageView,
@@ -23,6 +23,29 @@ fn kind<'a>(name: Value<'a>, event: &SdkEvent<'a>) -> EventKind<'a> {
             EventKind::Screen(screen.map_or(Value::Absent, |(_, name)| *name))
         }
         "user_engagement" | "scroll" => EventKind::Engagement,
+        "LCP" | "INP" | "CLS" => {
+            let number = |key: &str| {
+                event
+                    .properties
+                    .iter()
+                    .find(|(known, _)| known == key)?
+                    .1
+                    .number()
+            };
+            let Some(value) = number("metric_value").or_else(|| number("value")) else {
+                return EventKind::Passive(name);
+            };
+            // Older examples of the web-vitals library send the CLS in whole thousandths.
+            let value = if name.raw() == "CLS" && value.fract() == 0.0 {
+                value / 1e3
+            } else {
+                value
+            };
+            event.vitals =
+                ["LCP", "INP", "CLS"].map(|vital| (vital == name.raw()).then_some(value));
+            event.properties.clear();
+            EventKind::Engagement
+        }
         "session_start" | "first_visit" | "first_open" => EventKind::Unmapped,
         "view_item"
         | "view_item_list"

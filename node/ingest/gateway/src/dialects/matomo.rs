@@ -169,6 +169,7 @@ fn read(parameters: &Parameters<'_>, emit: Emit<'_>) {
             "res" => event.screen = value,
             "_rcn" => event.campaign[2] = value,
             "_rck" => event.campaign[4] = value,
+            "_refts" => event.campaign_time = value,
             "cdt" => event.time = value,
             "cdo" => event.age_ms = value.number().map(|seconds| seconds.abs() * 1e3),
             "consent" => event.consent = value.flag(),

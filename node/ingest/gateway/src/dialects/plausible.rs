@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use url::Url;
 
-use super::extras::JsonExtras;
+use super::{extras::JsonExtras, order_fields};
 use crate::{
     body,
     dialect::Dialect,
@@ -131,6 +131,8 @@ pub(crate) struct PlausibleBody<'a> {
     title: JsonValue<'a>,
     search_term: JsonValue<'a>,
     vitals: JsonValue<'a>,
+    presence: JsonValue<'a>,
+    order: JsonValue<'a>,
 }
 
 impl<'a> PlausibleBody<'a> {
@@ -185,7 +187,6 @@ impl<'a> PlausibleBody<'a> {
                 OptionalField::Revenue,
                 self.money.or(self.revenue).revenue(),
             ),
-            is_interactive: is_interactive.unwrap_or(true),
             is_hash_routed: is_hash_routed.unwrap_or(false),
             origin: context.origin,
             signals: PrivacySignals {
@@ -211,6 +212,8 @@ impl<'a> PlausibleBody<'a> {
             vitals: self.vitals,
         };
         extras.add_to(&mut hit);
+        order_fields::add_json(self.order, &mut hit);
+        hit.set_presence(self.presence.string(), is_interactive);
         Ok(hit)
     }
 

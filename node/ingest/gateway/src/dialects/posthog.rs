@@ -217,7 +217,7 @@ fn read_properties<'a>(
     event: &mut SdkEvent<'a>,
 ) -> Context<'a> {
     let mut context = Context::default();
-    let (mut flags, mut is_server) = (Vec::new(), false);
+    let (mut flags, mut is_server, mut is_browser) = (Vec::new(), false, false);
     let percent = |value: Value<'_>| value.number().map(|share| share * 100.0);
     for (key, value) in properties.members().filter(|(_, value)| value.is_present()) {
         let Some(own) = key.strip_prefix('$') else {
@@ -233,6 +233,8 @@ fn read_properties<'a>(
             "current_url" => event.url = value,
             "pathname" => event.url = event.url.or(value),
             "referrer" => event.referrer = value.unless("$direct"),
+            "screen_name" => event.screen_name = value,
+            "lib" => is_browser = value.raw() == "web",
             "device_id" => context.device_id = value,
             "insert_id" => event.id = event.id.or(value),
             "ip" => event.ip = value,
@@ -265,6 +267,9 @@ fn read_properties<'a>(
             _ if own == "event_type" || own.starts_with("feature/") => flags.push((key, value)),
             _ => {}
         }
+    }
+    if is_browser {
+        event.forget_campaign();
     }
     if is_server {
         event.is_from_device = Some(false);

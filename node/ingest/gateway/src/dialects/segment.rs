@@ -1,7 +1,7 @@
 //! Segment's tracking API, which RudderStack also implements.
 
 use actix_web::{HttpRequest, HttpResponse, http::StatusCode};
-use ringtail_proto::Vendor;
+use ringtail_proto::{EventRole, Vendor};
 use serde_json::json;
 
 use crate::{
@@ -70,7 +70,12 @@ impl Dialect for SegmentDialect {
                     message.get("writeKey")
                 })
             },
-            |message, emit| emit(read(*message, call, &batch_defaults)),
+            |message, emit| {
+                let event = read(*message, call, &batch_defaults);
+                let update = order_update(&event);
+                emit(event);
+                update.map(emit);
+            },
         )
     }
 
@@ -144,6 +149,15 @@ fn read<'a>(
     event.checked(message)
 }
 
+/// Returns the change that `Order Updated` makes to its order. The call itself remains an event.
+fn order_update<'a>(event: &SdkEvent<'a>) -> Option<SdkEvent<'a>> {
+    let is_update = matches!(event.kind, EventKind::Action(name) if name.raw() == "Order Updated");
+    (is_update && event.order_id_property().is_some()).then(|| SdkEvent {
+        kind: EventKind::Action(EventRole::UPDATE_NAME.into()),
+        ..event.clone()
+    })
+}
+
 fn track_kind<'a>(
     name: Value<'a>,
     properties: Value<'a>,
@@ -169,6 +183,12 @@ fn read_context<'a>(context: Value<'a>, event: &mut SdkEvent<'a>) {
         match &*key {
             "ip" => event.ip = value,
             "userAgent" => event.user_agent = value,
+            "library" => {
+                event.stores_sent_at = matches!(
+                    value.get("name").raw(),
+                    "analytics-swift" | "analytics-kotlin" | "Analytics-CSharp"
+                )
+            }
             "locale" => event.language = value,
             "screen" => event.screen = value.get("width"),
             "campaign" => {

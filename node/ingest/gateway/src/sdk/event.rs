@@ -42,6 +42,8 @@ pub(crate) struct SdkEvent<'a> {
     pub(crate) time: Value<'a>,
     /// The time at which the request left, on the sender's clock.
     pub(crate) sent_at: Value<'a>,
+    /// True if the SDK writes `sent_at` into its stored batch, which may leave days later.
+    pub(crate) stores_sent_at: bool,
     /// The time between the event and its sending, for a protocol that states it instead of a time.
     pub(crate) age_ms: Option<f64>,
     /// The anonymous id of the device.
@@ -65,6 +67,12 @@ pub(crate) struct SdkEvent<'a> {
     pub(crate) title: Value<'a>,
     /// The source, medium, name, content and term. They apply if the URL has no campaign.
     pub(crate) campaign: [Value<'a>; 5],
+    /// The time at which the SDK first saw the campaign, if it remembers campaigns.
+    pub(crate) campaign_time: Value<'a>,
+    /// The link of the event. Its campaign applies if it opened an app.
+    pub(crate) link: Value<'a>,
+    /// The screen of an app on which the event happened. It applies if there is no URL.
+    pub(crate) screen_name: Value<'a>,
     pub(crate) search_term: Value<'a>,
     pub(crate) engaged_ms: Option<f64>,
     pub(crate) scroll_percent: Option<f64>,
@@ -116,6 +124,9 @@ impl<'a> SdkEvent<'a> {
                 *field = value;
             }
         } else if !is_click_id(&key) {
+            if key == "url" {
+                self.link = value;
+            }
             self.properties.push((key, value));
         }
     }
@@ -126,14 +137,33 @@ impl<'a> SdkEvent<'a> {
         }
     }
 
+    /// Discards the campaign of a browser's SDK, which repeats the last one on all later pages. That of a click is in the URL.
+    pub(crate) fn forget_campaign(&mut self) {
+        if self.url.raw().contains("://") {
+            self.campaign = Default::default();
+        }
+    }
+
+    /// Returns the name of the screen that stands for the page.
+    pub(super) fn app_screen(&self) -> Option<Value<'a>> {
+        match self.kind {
+            EventKind::Screen(name) => Some(name),
+            _ => Some(self.screen_name).filter(|name| name.is_present() && !self.url.is_present()),
+        }
+    }
+
+    /// Returns true if the event reports the opening of an app.
+    pub(super) fn opens_app(&self) -> bool {
+        let (EventKind::Action(name) | EventKind::Passive(name)) = self.kind else {
+            return false;
+        };
+        let endings = ["Deep Link Opened", "Application Opened"];
+        endings.iter().any(|ending| name.raw().ends_with(ending))
+    }
+
     /// Returns the order id among the properties.
     pub(crate) fn order_id_property(&self) -> Option<Value<'a>> {
-        let mut properties = self.properties.iter();
-        Some(
-            properties
-                .find(|(key, _)| ORDER_ID_KEYS.contains(&&**key))?
-                .1,
-        )
+        super::shop::property(&self.properties, &ORDER_ID_KEYS)
     }
 
     /// Returns an event of another kind with the same person, time and page.

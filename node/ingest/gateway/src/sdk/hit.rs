@@ -4,11 +4,11 @@ use std::{borrow::Cow, net::IpAddr};
 
 use percent_encoding::{AsciiSet, CONTROLS, NON_ALPHANUMERIC, utf8_percent_encode};
 use ringtail_fields::NO_CURRENCY;
-use ringtail_proto::{EventExtras, UnixMillis, Vendor, is_placeholder_user};
+use ringtail_proto::{EventExtras, EventRole, UnixMillis, Vendor, is_placeholder_id};
 
 use super::{DerivedIds, EventKind, SdkEvent, Value, event::CAMPAIGN_PARAMETERS, time};
 use crate::{
-    Hit, PrivacySignals, RequestContext, SiteRules,
+    Hit, PrivacySignals, RequestContext, SiteRules, StatedDevice,
     address::parse_hop,
     dialects::extras::round_vitals,
     ignored_fields::OptionalField,
@@ -18,6 +18,9 @@ use crate::{
 
 /// The characters of a screen's name that would end the path of a URL.
 const PATH_DELIMITERS: &AsciiSet = &CONTROLS.add(b'?').add(b'#').add(b'%').add(b'\\');
+
+/// The age from which a remembered campaign belongs to an earlier visit.
+const CAMPAIGN_AGE_MS_MAX: i64 = 30 * 60_000;
 
 /// The request and the site of an event.
 #[derive(Clone, Copy)]
@@ -39,8 +42,17 @@ impl<'a> SdkSender<'a> {
         mut event: SdkEvent<'a>,
         ids: &mut DerivedIds,
     ) -> Result<Option<Hit<'a>>, EventError> {
+        if let Ok(Some(seen)) = time::parse(event.campaign_time) {
+            let time = time::parse(event.time)
+                .ok()
+                .flatten()
+                .unwrap_or(self.receipt);
+            if time.0.saturating_sub(seen.0) > CAMPAIGN_AGE_MS_MAX {
+                event.campaign = Default::default();
+            }
+        }
         let mut hit = Hit::new(self.site.domain(), self.url(&event));
-        hit.has_page = event.url.is_present() || matches!(event.kind, EventKind::Screen(_));
+        hit.has_page = event.url.is_present() || event.app_screen().is_some();
         hit.referrer = event.referrer.text();
         self.attribute(&event, &mut hit);
         match std::mem::take(&mut event.kind) {
@@ -74,7 +86,12 @@ impl<'a> SdkSender<'a> {
                 };
                 hit.is_interactive = matches!(kind, EventKind::Action(_));
                 let shop = std::mem::take(&mut event.shop);
-                shop.apply(&mut hit, &mut event.properties, self.default_currency());
+                shop.apply(
+                    &mut hit,
+                    &mut event.properties,
+                    self.default_currency(),
+                    self.site.lacks_order_records,
+                );
             }
         }
         if event.search_term.is_present() {
@@ -82,17 +99,24 @@ impl<'a> SdkSender<'a> {
         }
         set_properties(std::mem::take(&mut event.properties), &mut hit);
         let time = time::parse(event.time)?;
+        let skew_ms = time::skew_ms(event.sent_at, self.receipt);
+        // A stored sending time can show that a clock is fast, but a slow one looks like a wait.
+        let skew_ms = if event.stores_sent_at {
+            skew_ms.min(0)
+        } else {
+            skew_ms
+        };
         hit.time = match (time, event.age_ms) {
-            (Some(time), _) => Some(
-                time.0
-                    .saturating_add(time::skew_ms(event.sent_at, self.receipt)),
-            ),
+            (Some(time), _) => Some(time.0.saturating_add(skew_ms)),
             (None, age_ms) => age_ms.map(|age_ms| self.receipt.0.saturating_sub(age_ms as i64)),
         }
         .map(UnixMillis);
         let sent_id = event.id.text();
         let sent_id =
             (!sent_id.is_empty()).then(|| ids.sent(&hit, &sent_id, event.has_personal_id));
+        // GA4's senders do not retry, so equal partial refunds are separate refunds.
+        let may_be_retry = self.vendor != Vendor::Ga4 && hit.role() == EventRole::Refund;
+        let time = time.or(may_be_retry.then_some(UnixMillis(0)));
         hit.id = sent_id.flatten().or_else(|| ids.derive(&hit, time));
         Ok(Some(hit))
     }
@@ -100,9 +124,8 @@ impl<'a> SdkSender<'a> {
     /// Sets the fields that describe the person. A public id suffices to state them.
     fn attribute(&self, event: &SdkEvent<'a>, hit: &mut Hit<'a>) {
         let context = self.context;
-        let id = |value: Value<'a>| {
-            Some(value.text()).filter(|id| !id.is_empty() && !is_placeholder_user(id.as_bytes()))
-        };
+        let id =
+            |value: Value<'a>| Some(value.text()).filter(|id| !is_placeholder_id(id.as_bytes()));
         (hit.visitor, hit.user_id) = (id(event.visitor), id(event.user));
         (hit.is_batched, hit.is_from_source) = (true, true);
         hit.is_trusted = self.is_trusted;
@@ -112,13 +135,20 @@ impl<'a> SdkSender<'a> {
         let has_browser_agent =
             context.user_agent.starts_with("Mozilla/") && context.user_agent.contains('(');
         let is_browser = !context.origin.is_empty() || (has_browser_agent && !states_agent);
-        let is_from_device = event.is_from_device.unwrap_or(is_browser);
+        let app_device = StatedDevice::of_matomo_app(if states_agent {
+            event.user_agent.raw()
+        } else {
+            &context.user_agent
+        });
+        let is_from_device = event
+            .is_from_device
+            .unwrap_or(is_browser || app_device.is_some());
         hit.user_agent = if states_agent {
             event.user_agent.text()
         } else {
             Cow::Borrowed(&context.user_agent)
         };
-        hit.device = event.device;
+        hit.device = app_device.unwrap_or(event.device);
         hit.has_server_agent = !states_agent && !is_browser && !is_from_device;
         // An SDK's own user agent is not tested for bots if the event has a visitor or user id.
         let is_anonymous = hit.visitor.is_none() && hit.user_id.is_none() && !self.is_trusted;
@@ -156,7 +186,7 @@ impl<'a> SdkSender<'a> {
     fn url(&self, event: &SdkEvent<'a>) -> Cow<'a, str> {
         let domain = self.site.domain();
         let mut url = event.url.text();
-        if let EventKind::Screen(name) = event.kind {
+        if let Some(name) = event.app_screen() {
             let name = name.text();
             let path = utf8_percent_encode(name.trim_start_matches('/'), PATH_DELIMITERS);
             url = format!("https://{domain}/{path}").into();
@@ -165,6 +195,17 @@ impl<'a> SdkSender<'a> {
             let is_missing = query.starts_with('?') && !url.contains('?');
             let query = if is_missing { &*query } else { "" };
             url = format!("https://{domain}{url}{query}").into();
+        }
+        if event.opens_app()
+            && !url.contains('?')
+            && let Some((_, query)) = event.link.text().split_once('?')
+        {
+            url = if url.is_empty() {
+                format!("https://{domain}/?{query}")
+            } else {
+                format!("{url}?{query}")
+            }
+            .into();
         }
         if !event.campaign.iter().any(|value| value.is_present()) || url.contains("utm_") {
             return url;

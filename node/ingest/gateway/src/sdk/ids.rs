@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use ringtail_proto::{EventId, EventRole, UnixMillis};
+use ringtail_proto::{EventId, EventRole, UnixMillis, is_placeholder_id};
 
 use crate::{
     Hit,
@@ -41,11 +41,28 @@ impl DerivedIds {
     /// Returns an id for an event without one. Returns `None` if it has neither an order nor a time, because a retry
     /// is then indistinguishable from an equal event.
     pub(super) fn derive(&mut self, hit: &Hit<'_>, time: Option<UnixMillis>) -> Option<EventId> {
-        if hit.role() == EventRole::Order {
-            return parse_event_id(hit.order_id()?, &hit.name);
-        }
         self.buffer.clear();
-        let time = time.or((hit.role() == EventRole::Refund).then_some(UnixMillis(0)))?;
+        let is_line = hit
+            .extras
+            .as_ref()
+            .and_then(|extras| extras.order.as_ref())
+            .is_some_and(|order| order.is_line_amount);
+        if hit.role() == EventRole::Order
+            && !is_placeholder_id(hit.order_id()?.as_bytes())
+            && !(is_line && time.is_some())
+        {
+            // A reload repeats an order at another time. A copy with other content is a new version.
+            let extras = hit.extras.as_ref()?;
+            let content = (
+                &hit.name,
+                &extras.order_id,
+                hit.revenue,
+                &extras.items,
+                &extras.order,
+            );
+            return Some(content_id(&serde_json::to_vec(&content).ok()?));
+        }
+        let time = time?;
         self.buffer.extend(time.0.to_le_bytes());
         let amount = hit.revenue.map_or(0, |revenue| revenue.amount_micros);
         self.buffer.extend(amount.to_le_bytes());

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use ringtail_proto::{CurrencyCode, EventExtras, EventItem, EventRole, Revenue};
+use ringtail_proto::{CurrencyCode, EventExtras, EventItem, EventRole, OrderDetails, Revenue};
 
 use super::Value;
 use crate::{Hit, ignored_fields::OptionalField};
@@ -21,6 +21,8 @@ pub(crate) struct ShopFields<'a> {
     pub(crate) items: Vec<ItemFields<'a>>,
     /// True if the sender's list of items is not a list.
     pub(crate) has_invalid_items: bool,
+    /// Identifies the line, if each line of an order is an event of its own.
+    pub(crate) line: Value<'a>,
 }
 
 pub(crate) type ItemFields<'a> = ringtail_fields::ItemFields<Value<'a>>;
@@ -32,6 +34,8 @@ enum Stage {
     Browsing,
     Purchase,
     Refund,
+    /// The event changes an order.
+    Update,
     /// Any other event. It is a sale if it has a `revenue`.
     Other,
 }
@@ -60,8 +64,19 @@ impl<'a> ShopFields<'a> {
         hit: &mut Hit<'a>,
         properties: &mut Properties<'a>,
         default_currency: &str,
+        lacks_order_records: bool,
     ) {
+        let sent_name = hit.name.clone();
         let stage = rename(&mut hit.name);
+        if hit.name != sent_name {
+            hit.extras_mut().sent_name = sent_name.trim().to_owned();
+        }
+        if EventRole::is_cancellation(hit.name.as_bytes())
+            && !lacks_order_records
+            && let Some(id) = property(properties, &ORDER_ID_KEYS)
+        {
+            hit.extras_mut().order_id = id.text().into_owned();
+        }
         self.take_properties(stage, properties);
         let currency = self.currency.text();
         let currency = match currency.trim() {
@@ -98,6 +113,34 @@ impl<'a> ShopFields<'a> {
             revenue.amount_micros = -revenue.amount_micros;
             hit.name = Cow::Borrowed("refund");
         }
+        if !lacks_order_records && matches!(hit.role(), EventRole::Order | EventRole::Update) {
+            hit.set_order(self.details(properties, currency));
+        } else if lacks_order_records && self.line.is_present() && self.order_id.is_present() {
+            // Older nodes would take the lines for copies of each other.
+            hit.extras_mut().order_id.extend(["/", &self.line.text()]);
+        }
+    }
+
+    /// Returns the order's further fields. They also remain properties, so one that is not an amount is no error.
+    fn details(&self, properties: &Properties<'a>, currency: Option<CurrencyCode>) -> OrderDetails {
+        let amount = |key| {
+            property(properties, &[key])?
+                .amount(currency)
+                .ok()?
+                .map(i64::saturating_abs)
+        };
+        OrderDetails {
+            coupon: property(properties, &["coupon"])
+                .unwrap_or_default()
+                .text()
+                .into_owned(),
+            discount_micros: amount("discount"),
+            tax_micros: amount("tax"),
+            shipping_micros: amount("shipping"),
+            document: if self.line.is_present() { "lines" } else { "" }.to_owned(),
+            is_line_amount: self.line.is_present(),
+            ..OrderDetails::default()
+        }
     }
 
     fn take_properties(&mut self, stage: Stage, properties: &mut Properties<'a>) {
@@ -111,7 +154,7 @@ impl<'a> ShopFields<'a> {
             }
         };
         match stage {
-            Stage::Purchase | Stage::Refund => {
+            Stage::Purchase | Stage::Refund | Stage::Update => {
                 take(&mut self.revenue, &["revenue", "total", "value"])
             }
             Stage::Other => take(&mut self.revenue, &["revenue"]),
@@ -145,6 +188,13 @@ impl<'a> ShopFields<'a> {
     }
 }
 
+/// Returns the first property that has one of the keys.
+pub(super) fn property<'a>(properties: &Properties<'a>, keys: &[&str]) -> Option<Value<'a>> {
+    properties
+        .iter()
+        .find_map(|(key, value)| keys.contains(&&**key).then_some(*value))
+}
+
 /// Replaces the name of a shop event, in any spelling, with the name that Ringtail and GA4 use.
 fn rename(name: &mut Cow<'_, str>) -> Stage {
     let letters = name.bytes().filter(|byte| !b" _-".contains(byte));
@@ -176,6 +226,7 @@ fn rename(name: &mut Cow<'_, str>) -> Stage {
         | b"checkoutstepviewed"
         | b"checkoutstepcompleted"
         | b"transactionitem" => return Stage::Browsing,
+        _ if name == EventRole::UPDATE_NAME => return Stage::Update,
         _ => return Stage::Other,
     };
     *name = Cow::Borrowed(standard);

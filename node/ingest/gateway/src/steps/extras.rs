@@ -2,7 +2,7 @@
 
 use ringtail_proto::{CurrencyCode, DropReason, EventExtras, EventItem, EventRate, EventRole};
 
-use super::{identity::VisitorSource, limits::is_longer};
+use super::{identity::VisitorSource, limits::NAME_CHARS_MAX, limits::is_longer};
 use crate::{
     IgnoredFields, SiteRules, enricher::StepContext, ignored_fields::OptionalField,
     privacy::mask_emails,
@@ -14,7 +14,7 @@ const TEXT_CHARS_MAX: usize = 500;
 const ITEM_TEXT_CHARS_MAX: usize = 300;
 const QUANTITY_MAX: u32 = 1_000_000;
 /// A billion units of any currency, which is also the limit of an event's revenue.
-const PRICE_MICROS_MAX: u64 = 1_000_000_000_000_000;
+pub(super) const PRICE_MICROS_MAX: u64 = 1_000_000_000_000_000;
 /// The maximum LCP and INP. Longer times come from suspended pages.
 const VITAL_MS_MAX: u32 = 600_000;
 const CLS_THOUSANDTHS_MAX: u32 = 100_000;
@@ -27,7 +27,7 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     let site = context.site()?;
     let builder = &mut context.builder;
     let has_items = !sent.items.is_empty() || hit.ignored_fields.contains(OptionalField::Items);
-    builder.omits_revenue = has_items && EventRole::is_browsing(hit.name.trim().as_bytes());
+    builder.omits_revenue |= has_items && EventRole::is_browsing(hit.name.trim().as_bytes());
     let ignored = &mut builder.ignored_fields;
     if site.lacks_extras {
         ignore_all(sent, ignored);
@@ -48,6 +48,12 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
         lcp_ms: limit_vital(sent.lcp_ms, VITAL_MS_MAX, ignored),
         inp_ms: limit_vital(sent.inp_ms, VITAL_MS_MAX, ignored),
         cls_thousandths: limit_vital(sent.cls_thousandths, CLS_THOUSANDTHS_MAX, ignored),
+        order: builder.order.take(),
+        sent_name: if site.lacks_order_records || is_longer(&sent.sent_name, NAME_CHARS_MAX) {
+            String::new()
+        } else {
+            sent.sent_name.clone()
+        },
     };
     builder.extras = extras.encode();
     Ok(())

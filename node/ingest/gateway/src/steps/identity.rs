@@ -1,6 +1,6 @@
 //! Decides which field identifies the visitor. The visitor step hashes that field.
 
-use ringtail_proto::{DropReason, EventFlags, EventRole, is_placeholder_user};
+use ringtail_proto::{DropReason, EventFlags, EventRole, is_placeholder_id};
 
 use crate::{
     Hit, SiteRules,
@@ -56,10 +56,10 @@ fn source(hit: &Hit<'_>, site: &SiteRules) -> VisitorSource {
         VisitorSource::Address
     } else if hit
         .user()
-        .is_some_and(|id| !is_placeholder_user(id.as_bytes()))
+        .is_some_and(|id| !is_placeholder_id(id.as_bytes()))
     {
         VisitorSource::UserId
-    } else if matches!(hit.role(), EventRole::Order | EventRole::Refund) {
+    } else if !matches!(hit.role(), EventRole::Plain | EventRole::Identify) {
         VisitorSource::OrderId
     } else {
         VisitorSource::Address

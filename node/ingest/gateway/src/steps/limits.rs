@@ -1,7 +1,7 @@
 //! Drops events with a field that is too long, an invalid field that decides how they count, or an implausible time.
 
 pub(crate) use ringtail_fields::PROPERTIES_MAX;
-use ringtail_proto::{DropReason, EventRole, UnixMillis};
+use ringtail_proto::{DropReason, EventRole, UnixMillis, is_placeholder_id};
 
 use crate::{
     Hit,
@@ -26,8 +26,6 @@ const EARLIEST: UnixMillis = UnixMillis(788_918_400_000);
 /// The maximum time that an event may lie in the future. Clocks are off by hours or time zones, not by days.
 const AHEAD_MS_MAX: i64 = 24 * 3_600_000;
 
-/// The strings to which JavaScript converts missing values. As order ids, they would merge different orders into one.
-const PLACEHOLDER_IDS: [&str; 5] = ["", "undefined", "null", "NaN", "[object Object]"];
 const UPGRADE_PENDING: &str =
     "cannot be counted until all nodes are upgraded; send the event again then";
 
@@ -78,6 +76,7 @@ pub(crate) fn explain(hit: &Hit<'_>, reason: DropReason) -> Option<(&'static str
         DropReason::Malformed => invalid_field(hit).unwrap_or(("url", "is not a valid page URL")),
         DropReason::UpgradePending => match hit.role() {
             EventRole::Identify => ("user_id", UPGRADE_PENDING),
+            EventRole::Plain => ("presence", UPGRADE_PENDING),
             _ => ("order_id", UPGRADE_PENDING),
         },
         DropReason::AbsurdTime => ("time", "is before 1995 or more than a day ahead"),
@@ -97,11 +96,17 @@ fn invalid_field(hit: &Hit<'_>) -> Option<(&'static str, &'static str)> {
     if is_ignored(OptionalField::UserId) && hit.name.trim() == "identify" {
         return Some(("user_id", "must be a string of at most 256 bytes"));
     }
-    if is_ignored(OptionalField::OrderId) || PLACEHOLDER_IDS.contains(&hit.order_id()?) {
+    let needs_order = || matches!(hit.role(), EventRole::Refund | EventRole::Update);
+    if is_ignored(OptionalField::OrderId)
+        || is_placeholder_id(hit.order_id()?.as_bytes()) && needs_order()
+    {
         return Some((
             "order_id",
             "must be a string or a number that identifies the order",
         ));
+    }
+    if hit.role() == EventRole::Update && is_ignored(OptionalField::Order) {
+        return Some(("order", "must have only valid fields in an update"));
     }
     // A refund without an amount refunds its items, or else the whole order.
     if hit.revenue.is_some() || hit.role() != EventRole::Refund {

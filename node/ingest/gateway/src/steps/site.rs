@@ -1,6 +1,6 @@
 //! Looks up the site by the event's domain, and checks that it accepts events.
 
-use ringtail_proto::{DropReason, UnixMillis};
+use ringtail_proto::{DropReason, EventRole, UnixMillis};
 
 use crate::{
     SiteRules,
@@ -26,11 +26,22 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     } else {
         check_quota(context.enricher, &rules, context.received_at)
     };
+    let has_reserve = context.hit.is_trusted
+        && rules
+            .allowance
+            .as_ref()
+            .is_some_and(|it| it.has_sales_reserve());
     context.builder.site = Some(rules);
     match admitted {
         // An import would advance past dropped lines, so its chunks are rejected as a whole before they get here.
         Err(DropReason::Suspended | DropReason::OverQuota)
             if !matches!(context.mode, EnrichMode::Live) =>
+        {
+            Ok(())
+        }
+        Err(DropReason::OverQuota)
+            if has_reserve
+                && !matches!(context.hit.role(), EventRole::Plain | EventRole::Identify) =>
         {
             Ok(())
         }

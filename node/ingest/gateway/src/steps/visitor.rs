@@ -24,7 +24,7 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
         VisitorSource::Address => None,
         VisitorSource::ClientId => hit.client_id().map(Cow::Borrowed),
         VisitorSource::UserId => hit.user().map(|id| format!("\0user:{id}").into()),
-        VisitorSource::OrderId => hit.order_id().map(|id| format!("\0order:{id}").into()),
+        VisitorSource::OrderId => hit.order_id().map(|id| order_client_id(id).into()),
     };
     let agent = context
         .builder
@@ -74,6 +74,12 @@ pub fn hash_client_id(site: SiteId, sketch_key: u64, visitor: &str) -> VisitorId
     low.copy_from_slice(&sketch_key.to_le_bytes());
     high.copy_from_slice(&site.0.to_le_bytes());
     hash_text(&key, visitor)
+}
+
+/// Returns the client id of the events that name only an order.
+#[must_use]
+pub fn order_client_id(order_id: &str) -> String {
+    format!("\0order:{order_id}")
 }
 
 fn hash_text(key: &Secret, text: &str) -> VisitorId {

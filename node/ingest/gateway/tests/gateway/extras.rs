@@ -1,5 +1,6 @@
 //! Orders, items, rates, titles, search terms and Web Vitals on both JSON routes.
 
+use ringtail_proto::{EventFlags, Presence, SiteId};
 use serde_json::{Value, json};
 
 use crate::support::{Delivery, Route, TestGateway};
@@ -83,7 +84,7 @@ async fn invalid_and_surplus_items_do_not_affect_the_order() {
         [{"name": "ü".repeat(301)}, ["", "ü".repeat(300), null, 1], "items"],
         [{"id": "x".repeat(301)}, null, "items"],
         [{"id": 7, "quantity": -1}, null, "items"],
-        [{"id": 7, "quantity": 1.5}, null, "items"],
+        [{"id": 7, "quantity": 1.5, "price": 4}, ["7", "", 6_000_000, 1], ""],
         [{"id": 7, "quantity": 1_000_001}, null, "items"],
         [{"price": 1}, null, "items"],
         [["7"], null, "items"],
@@ -111,8 +112,8 @@ async fn events_that_would_be_miscounted_are_rejected() {
     let cases = json!([
         [SHOP, {"order_id": {"id": 1}}, "order_id"],
         [SHOP, {"order_id": true}, "order_id"],
-        [SHOP, {"order_id": " "}, "order_id"],
-        [SHOP, {"order_id": "undefined"}, "order_id"],
+        [SHOP, {"name": "refund", "order_id": " "}, "order_id"],
+        [SHOP, {"name": "refund", "order_id": "undefined"}, "order_id"],
         [SHOP, {"order_id": "1".repeat(257)}, "order_id"],
         [SHOP, {"name": "refund", "order_id": 1, "revenue": {"amount": 5}}, "revenue"],
         [SHOP, {"name": "refund", "order_id": 1, "items": [7]}, "items"],
@@ -154,4 +155,132 @@ async fn extras_are_left_out_until_all_nodes_support_them() {
         found.left_out,
         "order_id, items, rate, title, search_term, vitals"
     );
+}
+
+#[actix_web::test]
+async fn order_fields_are_limited_and_invalid_ones_are_reported() {
+    let gateway = TestGateway::new();
+    let cases = json!([
+        [{"status": "cancelled", "coupon": " A1 ", "tax": "1.50"}, {"status": "cancelled", "coupon": "A1", "tax_micros": 1_500_000}, ""],
+        [{"discount": -2, "refunded": 3}, {"discount_micros": 2_000_000, "refunded_micros": 3_000_000}, ""],
+        [{"updated_at": "2999-01-01T00:00:00Z"}, {"updated_ms": crate::support::NOW}, ""],
+        [{"status": "lost", "shipping": 4}, {"shipping_micros": 4_000_000}, "order"],
+        [{"coupon": "x".repeat(257), "tax": 1_000_000_001}, {}, "order"],
+        [{"other_ids": ["2"]}, {}, "order"],
+        [{"tax": "much", "updated_at": "soon"}, null, "order"],
+        [{"document": "a"}, null, "order"],
+        ["cancelled", null, "order"],
+    ]);
+    for case in cases.as_array().unwrap() {
+        let fields = json!({"name": "purchase", "order_id": 1, "order": case[0]});
+        let found = send(&gateway, SHOP, &fields).await.unwrap();
+        assert_eq!(
+            json!([case[0], found.extras()["order"], found.left_out]),
+            *case
+        );
+    }
+    let update = json!({"name": "order_update", "order_id": 1, "order": {"status": "lost"}});
+    assert!(
+        gateway
+            .deliver(Route::Batch, SHOP, &[], &update)
+            .await
+            .is_err()
+    );
+}
+
+#[actix_web::test]
+async fn a_stated_presence_needs_level_9() {
+    let gateway = TestGateway::new();
+    let stated = |name| json!({"name": "mail", "presence": name});
+    for (name, flags, left_out) in [
+        ("absent", Presence::Absent.flags(), ""),
+        ("away", 0, "presence"),
+    ] {
+        let found = send(&gateway, SHOP, &stated(name)).await.unwrap();
+        assert_eq!(
+            (
+                found.event.flags.0 & EventFlags::STATED_PRESENCE,
+                &*found.left_out
+            ),
+            (flags, left_out)
+        );
+    }
+    for fields in [
+        stated("absent"),
+        json!({"name": "order_update", "order_id": 1}),
+    ] {
+        let error = gateway
+            .deliver(Route::Batch, "level8.example", &[], &fields)
+            .await
+            .err()
+            .unwrap();
+        assert!(error.contains("upgrade"), "{error}");
+    }
+}
+
+#[actix_web::test]
+async fn a_site_can_accept_sales_only_with_a_key() {
+    let gateway = TestGateway::new();
+    let sale = async |name, order_id| {
+        let fields = json!({"name": name, "order_id": order_id, "revenue": dollars(Value::Null)});
+        gateway
+            .deliver(Route::Batch, "keyed.example", &[], &fields)
+            .await
+    };
+    assert_eq!(
+        sale("purchase", "1").await.unwrap().extras()["order"],
+        json!({"is_visit_only": true})
+    );
+    let tip = sale("tip", "").await.unwrap();
+    assert_eq!((tip.event.revenue, &*tip.left_out), (None, "revenue"));
+    for name in ["refund", "order_update"] {
+        assert!(
+            sale(name, "1")
+                .await
+                .err()
+                .unwrap()
+                .contains("key_required")
+        );
+    }
+}
+
+#[actix_web::test]
+async fn placeholders_are_removed_and_a_widely_shared_id_is_reported() {
+    let gateway = TestGateway::new();
+    let deliver = async |fields| {
+        gateway
+            .deliver(Route::Batch, SHOP, &[], &fields)
+            .await
+            .unwrap()
+    };
+    let sale = || json!({"name": "purchase", "visitor": "undefined", "user_id": 0, "order_id": "(not set)"});
+    let (one, other) = (deliver(sale()).await, deliver(sale()).await);
+    assert_eq!(
+        (
+            one.event.user_id.as_deref(),
+            one.event.flags.has_lasting_visitor()
+        ),
+        (None, false)
+    );
+    assert_eq!(one.left_out, "visitor, user_id, order_id");
+    assert_ne!(one.extras()["order_id"], other.extras()["order_id"]);
+    for (user, devices, expected) in [("kim", 20, None), ("logged-out", 120, Some("logged-out"))] {
+        for device in 0..devices {
+            deliver(json!({"visitor": format!("v{device}"), "user_id": user})).await;
+        }
+        assert_eq!(gateway.gateway.shared_id(SiteId(6)).as_deref(), expected);
+    }
+}
+
+#[actix_web::test]
+async fn an_event_without_a_key_cannot_take_the_id_of_a_sale_that_needs_one() {
+    let (gateway, fields) = (TestGateway::new(), json!({"name": "renewal", "id": "1002"}));
+    let keyed_id = ringtail_gateway::parse_event_id("1002", "renewal").unwrap();
+    for (site, is_same) in [(SHOP, true), ("keyed.example", false)] {
+        let found = gateway
+            .deliver(Route::Batch, site, &[], &fields)
+            .await
+            .unwrap();
+        assert_eq!(found.event.id == keyed_id, is_same, "{site}");
+    }
 }

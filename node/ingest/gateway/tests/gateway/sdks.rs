@@ -3,6 +3,7 @@
 mod amounts;
 mod amplitude;
 mod apps;
+mod campaigns;
 mod credentials;
 mod encodings;
 mod fuzz;

@@ -10,7 +10,7 @@ pub struct ChangesOptions {
     /// A metric as in reports. The default is `visitors`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub metric: Option<String>,
-    /// The currency of a metric of money. The default is the one with the most purchases.
+    /// The currency of a metric of money. The default is the reporting currency, or else the one with the most purchases.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub currency: Option<String>,
     /// Up to 8 periods whose mean is used instead of `compare`.

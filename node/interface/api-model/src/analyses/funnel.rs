@@ -54,7 +54,10 @@ pub struct FunnelStep {
     pub median_seconds: Option<f64>,
     /// The mean time since the previous step.
     pub mean_seconds: Option<f64>,
-    /// The people who reached this step but not the next.
+    /// The people who reached this step and still have time for the next one under `within_seconds`.
+    #[serde(default)]
+    pub open: u64,
+    /// The other people who reached this step but not the next.
     pub dropped: u64,
     /// Those of them whose visit had no further page or event.
     pub left_site: u64,

@@ -100,7 +100,7 @@ metrics! {
     ConversionRate = "conversion_rate", "Conversion rate", unit: Percent, scope: Goal, aggregation: Share;
     /// The mean amount of the events that have one, in each currency.
     AverageRevenue = "average_revenue", "Average revenue", unit: Money, scope: Goal, aggregation: Mean;
-    /// The sum of the amounts of events, in each currency.
+    /// The sum of the amounts of events, converted like the amounts of orders.
     TotalRevenue = "total_revenue", "Revenue", unit: Money, scope: Event, aggregation: Sum;
     /// The mean engaged time of the visits that reported time on the page.
     TimeOnPage = "time_on_page", "Time on page", unit: Seconds, scope: Page, aggregation: Mean;
@@ -123,7 +123,7 @@ metrics! {
     Inp = "inp_p75", "INP", unit: Milliseconds, scope: Event, aggregation: Percentile, is_lower_better: true;
     /// The 75th percentile of Cumulative Layout Shift.
     Cls = "cls_p75", "CLS", unit: Score, scope: Event, aggregation: Percentile, is_lower_better: true;
-    /// The orders, each at the time of its earliest event. By item, the orders that contain the item.
+    /// The orders that are not cancelled, each at the time of its purchase. By item, the orders that contain the item.
     Orders = "orders", "Orders", unit: Count, scope: Item, aggregation: Sum;
     /// The mean amount of an order.
     AverageOrderValue = "average_order_value", "Average order value", unit: Money, scope: Order, aggregation: Mean;
@@ -137,6 +137,8 @@ metrics! {
     ItemQuantity = "item_quantity", "Units sold", unit: Count, scope: Item, aggregation: Sum;
     /// The price of the units in orders, before refunds.
     ItemRevenue = "item_revenue", "Item revenue", unit: Money, scope: Item, aggregation: Sum;
+    /// The people with an order: its user, or else its visitor. Orders without a visit count too.
+    Buyers = "buyers", "Buyers", unit: Count, scope: Item, aggregation: Distinct;
 }
 
 /// The unit of a metric. A `number` has no unit but a fraction, and a `score` is such a number that is usually below 1.

@@ -32,6 +32,7 @@ impl Subscriber for GrpcSubscriberService {
                 Some(From::Now(false)) | None => StartPosition::First,
             },
             includes_uncounted: message.every_verdict,
+            shows_counting: false,
         };
         let responses = self.subscriptions.subscribe(&caller, subscription)?;
         let responses = responses.map(|response| response.map_err(Status::from));

@@ -21,7 +21,7 @@ use super::{
 };
 
 /// The CSV columns. New ones go at the end, because clients may read them by position.
-const COLUMNS: [&str; 46] = [
+const COLUMNS: [&str; 53] = [
     "time",
     "name",
     "page",
@@ -68,6 +68,13 @@ const COLUMNS: [&str; 46] = [
     "follows_user",
     "trusted",
     "anonymous",
+    "presence",
+    "order_details",
+    "sent_name",
+    "counted_name",
+    "counted_visitor",
+    "counted_revenue",
+    "counted_currency",
 ];
 
 pub(super) async fn export(
@@ -126,6 +133,10 @@ fn row(event: &v1::SubscribedEvent, zone: &TimeZone) -> Vec<String> {
         "time" => local_time(event.time_unix_ms, zone),
         // Not escaped, because a leading minus sign is part of the number.
         "revenue" => revenue.map_or_else(String::new, |revenue| revenue.amount.clone()),
+        "counted_revenue" => event
+            .counted_revenue
+            .as_ref()
+            .map_or_else(String::new, |revenue| revenue.amount.clone()),
         "currency" => revenue.map_or_else(String::new, |revenue| revenue.currency.clone()),
         "time_ms" => event.time_unix_ms.to_string(),
         "rate" | "rate_currency" => cell_text(document.get("revenue").and_then(|it| it.get(name))),

@@ -34,6 +34,7 @@ pub(super) async fn subscribe(
         site,
         from: parse_start_position(from.as_deref())?,
         includes_uncounted,
+        shows_counting: false,
     };
     let responses = subscriptions.subscribe(&caller, subscription)?;
     let lines = responses.map(|response| {
@@ -139,6 +140,23 @@ pub(super) fn document(event: &v1::SubscribedEvent) -> EventLine {
         follows_user: event.follows_user,
         trusted: event.trusted,
         anonymous: event.anonymous,
+        presence: event.presence,
+        order_details: event.order_details,
+        sent_name: event.sent_name,
+        counted_name: event.counted_name,
+        counted_visitor: event
+            .counted_visitor
+            .map(|visitor| format!("{visitor:016x}"))
+            .unwrap_or_default(),
+        counted_revenue: event
+            .counted_revenue
+            .as_ref()
+            .map(|it| it.amount.clone())
+            .unwrap_or_default(),
+        counted_currency: event
+            .counted_revenue
+            .map(|it| it.currency)
+            .unwrap_or_default(),
     }
 }
 

@@ -118,7 +118,7 @@ pub struct ChangesArguments {
     /// The metric. The default is `visitors`.
     #[arg(long)]
     metric: Option<String>,
-    /// The currency of a metric of money. The default is the one with the most purchases.
+    /// The currency of a metric of money. The default is the reporting currency, or else the one with the most purchases.
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
     /// Compare with the mean of these ranges. Can be repeated.

@@ -8,7 +8,7 @@ import { node } from "./support/default_node.mjs";
 import { importEvents } from "./support/past_events.mjs";
 import { cells, daysAgo, file, openReport, row, tile } from "./support/reports.mjs";
 import { userAgent } from "./support/staff.mjs";
-import { de, en, prose } from "./support/text.mjs";
+import { any, de, en, pattern, prose } from "./support/text.mjs";
 import { alert, checkView, heading, hostileName, hostileText, press } from "./support/views.mjs";
 
 describe("a shop with orders", () => {
@@ -163,6 +163,62 @@ describe("a shop with orders", () => {
     await cells(row(guest.page, "buyers", de.common.visitorTypes.returning), { orders: "1" });
     await checkView(guest.page, "sales-shared-german");
     await guest.close();
+  });
+
+  test("orders are the goal of a shop that has none, and a person with two devices is one buyer", async () => {
+    const site = "buyers.test";
+    await node.post("/api/v1/sites", { domain: site });
+    const wok = { name: "Wok", price: 20 };
+    const browse = [{ path: "/wok" }, { name: "view_item", path: "/wok", items: [wok] }];
+    const buy = (id, user_id, item) => ({ ...order(id, euros(20), [item]), path: "/thanks", user_id });
+    await visit("phone", day, [...browse, buy("1", "kim", wok)], site);
+    await visit("laptop", day, [...browse, buy("2", "kim", wok)], site);
+    await visit("lee", day, [...browse, buy("3", "lee", pan)], site);
+    await visit("max", day, browse, site);
+    await page.goto(`${node.url}/${site}${period}&metric=conversion`);
+    await tile(page, "buyers", "2");
+    await tile(page, "conversion", "75.0%");
+    await cells(row(page, "devices", "Desktop"), { buyers: "2", conversion: "75.0%" });
+    await cells(row(page, "pages", "/wok"), { buyers: "2" });
+    await checkView(page, "order-goal");
+    assert.deepEqual(await page.getByRole("alert").allInnerTexts(), []);
+  });
+
+  test("with a product filter, a page keeps its views and has only that product's buyers", async () => {
+    await page.goto(`${node.url}/buyers.test${period}&f=is,item:name,Wok`);
+    await tile(page, "buyers", "1");
+    await tile(page, "conversion", "50.0%");
+    await tile(page, "pageviews", "4");
+    await cells(row(page, "pages", "/wok"), { visitors: "4", pageviews: "4", buyers: "1" });
+  });
+
+  test("a funnel shows open attempts apart from drop-outs", async () => {
+    const steps = ["view_item", "purchase"].map((name) => ["is", "event:name", [name]]);
+    const { id } = await node.post("/api/v1/sites/buyers.test/funnels", { name: "Week", steps, within_seconds: 7 * 86_400 });
+    await page.goto(`${node.url}/buyers.test/-/funnels${period}&funnel=${id}`);
+    await page.getByText(pattern(en.funnels.open(1, any))).waitFor();
+    await page.getByText(pattern(en.funnels.dropped(0, any))).waitFor();
+    await checkView(page, "funnel-open");
+  });
+
+  test("the lookup finds an order by its number, even without a visit, unless it is cancelled", async () => {
+    const events = [
+      { ...order("4", euros(44)), user_id: "sam" },
+      { name: "order_update", order_id: "2", order: { status: "cancelled" } },
+    ];
+    await node.post("/api/v1/events", { site: "buyers.test", events });
+    await page.goto(`${node.url}/buyers.test/-/settings/data`);
+    for (const [id, expected] of [
+      ["5", en.lookup.missing],
+      ["4", "€44.00"],
+      ["2", en.lookup.missing],
+      ["1", "/thanks"],
+    ]) {
+      await page.getByLabel(en.lookup.id).fill(id);
+      await press(page, en.lookup.find);
+      await card(page, en.lookup.title).getByText(expected).waitFor();
+    }
+    await checkView(page, "order-lookup");
   });
 
   test("a site without orders or lasting ids explains how to get them", async () => {

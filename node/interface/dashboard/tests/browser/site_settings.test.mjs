@@ -109,6 +109,8 @@ describe("the settings of a site", () => {
 
   test("tracking settings are stored", async () => {
     await go(en.sections.names.tracking);
+    await flip(page, en.tracking.salesNeedKey.label);
+    await assertStored({ sales_need_key: true });
     await saveField(page, en.tracking.timeout.label, "45");
     await page.getByLabel(en.tracking.parameters.label).fill("colour");
     await flip(page, en.tracking.keepSource.label);

@@ -81,7 +81,7 @@ describe("the setup of a site", () => {
     const variant = { price: { amount: 10 }, product: { id: "7", title: "Pan", type: "Iron" } };
     const event = {
       id: "event-1",
-      context: { document: { location: { origin: "https://store.test", pathname: "/products/pan" } } },
+      context: { document: { location: { origin: "https://store.test", pathname: "/products/pan", search: "" } } },
       data: {
         productVariant: variant,
         cartLine: { merchandise: variant, quantity: 2 },
@@ -102,6 +102,14 @@ describe("the setup of a site", () => {
     assert.deepEqual([value, currency], [24.5, "USD"]);
     assert.equal(await staff.total("store.test", "item_quantity"), 2);
     await checkView(page, "setup-shopify");
+  });
+
+  test("the check warns of an ID that many devices share", async () => {
+    await page.route("**/sites/shared.test/check", (route) => route.fulfill({ json: { counted: 1, ignored: [], shared_id: hostileName } }));
+    await openSetup("shared.test", "HTML");
+    await page.getByText(en.setup.check.sharedId).getByText(hostileText).waitFor();
+    await checkView(page, "setup-shared-id");
+    await page.unroute("**/sites/shared.test/check");
   });
 
   test("the guides name the site, and ask for consent if the site requires it", async () => {

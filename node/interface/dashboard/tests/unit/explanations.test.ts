@@ -28,22 +28,31 @@ const iPhone: ChangeCause = {
   values: ["iOS", "Mobile"],
   kind: "rate",
 };
+const largeOrder: ChangeCause = { ...google, kind: "rate", dimensions: ["event:revenue"], values: ["200"] };
 
-test.each<[number, ChangeCause[], string]>([
+test.each<[number, ChangeCause[], string | undefined]>([
   [600, [google, iPhone], "Sales fell 40%: visitors from Google fell 70% and orders on iPhone fell from 24 to 1."],
   [800, [{ ...iPhone, purchases: pair(9, 9) }], "Sales fell 20%: sales on iPhone fell 50%."],
   [1_500, [{ ...google, values: ["a\u202eb"] }], "Sales rose 50%. With the opposite effect, visitors from ab fell 70%."],
-  [0, [], "Sales fell from €1,000 to €0. Nothing stands out: this is within normal variation."],
+  [0, [], undefined],
+  [800, [{ ...google, kind: "rate", dimensions: ["item:name"], values: ["Wok"] }], "Sales fell 20%: orders of Wok fell from 24 to 1."],
+  [
+    800,
+    [{ ...google, dimensions: ["visit:source", "visit:country"], values: ["Google", "DE"] }],
+    "Sales fell 20%: visitors from Google (Germany) fell 70%.",
+  ],
+  [800, [largeOrder], "Sales fell 20%: one large order added €200 to the earlier period."],
+  [1_200, [{ ...largeOrder, effect: 200 }], "Sales rose 20%: one large order added €200 to this period."],
 ])("sales that went from 1,000 to %d are explained", (after, causes, expected) => {
-  expect(compose({ total: { ...google, value: pair(1_000, after) }, causes, is_significant: false }, sales).join(" ")).toBe(expected);
+  expect(compose({ total: { ...google, value: pair(1_000, after) }, causes, is_significant: false }, sales)?.join(" ")).toBe(expected);
 });
 
 test("a rise from a period before the first visit is reported as incomplete", () => {
   const rest = (visits_since: string | null, is_significant: boolean) =>
-    compose({ total: { ...google, value: pair(100, 900) }, causes: [], is_significant, visits_since }, sales)[1];
+    compose({ total: { ...google, value: pair(100, 900) }, causes: [], is_significant, visits_since }, sales)?.[1];
   expect(rest("2026-01-05T12:00:00Z", true)).toMatch(/^The earlier period is incomplete/);
-  expect(rest("2026-01-05T12:00:00Z", false)).toMatch(/within normal variation/);
-  expect(rest(null, true)).toMatch(/^Nothing stands out among/);
+  expect(rest("2026-01-05T12:00:00Z", false)).toBeUndefined();
+  expect(rest(null, true)).toBeUndefined();
 });
 
 test("an anomaly's cause is selected by all of its filters, or else by its name", () => {

@@ -1,9 +1,22 @@
 import { expect, test } from "vitest";
-import { filterForRow, toApi, toContentFilters, toggle, toVisitFilters } from "../../web/model/filters";
+import { filterForRow, toApi, toContentFilters, toggle, toTrafficFilters, toVisitFilters } from "../../web/model/filters";
 import { importedBuckets } from "../../web/model/imported";
 import { metricLabel, metricsOf } from "../../web/model/metrics";
 import { columnsOf } from "../../web/model/panels";
 import { ratingOf } from "../../web/model/vitals";
+
+test("the tile and the lists count the same buyers if orders are the goal", () => {
+  const features = { hasSales: true, hasGoal: true, hasOrderGoal: true, basis: "orders" } as const;
+  const shown = [...metricsOf(features), ...columnsOf({ dimension: "visit:source" }, features)];
+  expect(shown.filter(({ name }) => name === "buyers").map(({ apiName }) => apiName)).toEqual(["buyers", "buyers"]);
+});
+
+test("a product filter selects whole visits for traffic, also within a segment", () => {
+  const wok = filterForRow("item:name", "Wok");
+  for (const filter of [wok, filterForRow("segment", "1")]) {
+    expect(toTrafficFilters([filter], [{ id: 1, filters: [toApi(wok)] }])).toEqual([["has_done", ["and", [toApi(wok)]]]]);
+  }
+});
 
 test.each([
   [undefined, "total_revenue", "Sales"],

@@ -586,7 +586,9 @@ export type EventInput = {
   items?: ItemInput[] | null;
   language?: string | null;
   name: string;
+  order?: OrderInput | null;
   order_id?: unknown;
+  presence?: string | null;
   props?: Record<string, unknown> | null;
   referrer?: string | null;
   revenue?: RevenueInput | null;
@@ -608,6 +610,10 @@ export type EventLine = {
   browser_version?: string;
   channel?: string;
   city?: string;
+  counted_currency?: string;
+  counted_name?: string;
+  counted_revenue?: string;
+  counted_visitor?: string;
   country?: string;
   device?: string;
   drop_reason?: string;
@@ -620,10 +626,12 @@ export type EventLine = {
   language?: string;
   lasting_visitor?: boolean;
   name: string;
+  order_details?: string;
   order_id?: string;
   os?: string;
   os_version?: string;
   page: string;
+  presence?: string;
   props?: Record<string, string>;
   received: ApiTime;
   referrer?: string;
@@ -632,6 +640,7 @@ export type EventLine = {
   screen?: string;
   scroll_depth?: number;
   search_term?: string;
+  sent_name?: string;
   site: string;
   source?: string;
   time: ApiTime;
@@ -711,6 +720,7 @@ export type ForecastDocument = {
   level: number;
   metric: string;
   odd: AnomalyDocument[];
+  other_currencies?: string[];
   past: ForecastBucket[];
   season: number | null;
   unavailable: ForecastObstacle | null;
@@ -786,6 +796,7 @@ export type FunnelStep = {
   left_site: number;
   mean_seconds: number | null;
   median_seconds: number | null;
+  open?: number;
   step_rate: number | null;
   visitors: number;
   went_to: FunnelExit[];
@@ -1436,6 +1447,17 @@ export type ObjectCheckDocument = ArchiveObjectDocument & {
   is_replaced: boolean;
 };
 
+export type OrderInput = {
+  coupon?: string | null;
+  discount?: unknown;
+  other_ids?: string[] | null;
+  refunded?: unknown;
+  shipping?: unknown;
+  status?: string | null;
+  tax?: unknown;
+  updated_at?: unknown;
+};
+
 export type OverviewFigures = {
   sales: Record<string, number>;
   visitors: number;
@@ -1483,7 +1505,9 @@ export type PlausibleEventBody = {
   items?: ItemInput[] | null;
   l?: string | null;
   name: string;
+  order?: OrderInput | null;
   order_id?: unknown;
+  presence?: string | null;
   props?: Record<string, unknown> | null;
   referrer?: string | null;
   revenue?: RevenueInput | null;
@@ -1714,6 +1738,7 @@ export type SessionDocument = {
 export type SetupCheckDocument = {
   counted: number;
   ignored: IgnoredEventsDocument[];
+  shared_id: string | null;
 };
 
 export type SignInLinkDocument = {
@@ -1765,6 +1790,7 @@ export type SiteDocument = {
   excluded_countries?: string[];
   excluded_hosts?: string[];
   excluded_paths?: string[];
+  has_older_definitions?: boolean;
   id: TextId;
   ignored_referrers?: string[];
   keep_source: boolean;
@@ -1776,6 +1802,7 @@ export type SiteDocument = {
   public?: boolean;
   require_consent: boolean;
   role?: MemberRole;
+  sales_need_key?: boolean;
   team?: TeamDocument;
   timezone: string;
   visit_timeout_minutes: number;
@@ -1819,6 +1846,7 @@ export type SitePatch = {
   property_keys?: string[] | null;
   public?: boolean | null;
   require_consent?: boolean | null;
+  sales_need_key?: boolean | null;
   timezone?: string | null;
   visit_timeout_minutes?: number | null;
 };
@@ -2180,6 +2208,7 @@ export const metricCatalog = {
   net_revenue: { unit: "money", aggregation: "sum", isLowerBetter: false },
   item_quantity: { unit: "count", aggregation: "sum", isLowerBetter: false },
   item_revenue: { unit: "money", aggregation: "sum", isLowerBetter: false },
+  buyers: { unit: "count", aggregation: "distinct", isLowerBetter: false },
 } as const;
 
 export type ApiMetric = keyof typeof metricCatalog;

@@ -18,17 +18,19 @@ export interface Subject {
 
 export const differenceOf = ({ before, after }: BeforeAndAfter): number => (after ?? 0) - (before ?? 0);
 
-/** Returns the change of the metric, and the rest of the sentence with its causes. */
+const isLargeOrder = (dimensions: string[]): boolean => dimensions[0] === "event:revenue";
+
+/** Returns the change of the metric, and the rest of the sentence with its causes. Returns `null` if nothing explains the change. */
 export function compose(
   result: Pick<ChangesResult, "total" | "causes" | "is_significant"> & Partial<Pick<ChangesResult, "visits_since">>,
   subject: Subject,
-): [lead: string, rest: string] {
+): [lead: string, rest: string] | null {
   const isContrary = (cause: ChangeCause): boolean => cause.effect * differenceOf(result.total.value) < 0;
   const list = (causes: ChangeCause[]): string => new Intl.ListFormat(locale).format(causes.map((cause) => clause(cause, subject)));
   const [along, contrary] = [list(result.causes.filter((cause) => !isContrary(cause))), list(result.causes.filter(isContrary))];
   const lead = movement(subject, result.total.value) + (along ? ":" : ".");
   if (!along && !contrary && result.visits_since && result.is_significant) return [lead, text.incomplete];
-  if (!along && !contrary) return [lead, result.is_significant ? text.even : text.noise];
+  if (!along && !contrary) return null;
   return [lead, [along && `${along}.`, contrary && `${text.however}${contrary}.`].filter(Boolean).join(" ")];
 }
 
@@ -42,6 +44,7 @@ export function evidenceOf(cause: ChangeCause, subject: Subject): [Subject, Befo
 }
 
 export function segmentName({ label, dimensions, values }: ChangeCause): string {
+  if (isLargeOrder(dimensions)) return text.largeOrder;
   const names = dimensions.map((dimension, at) => valueLabel(dimension, values[at] ?? ""));
   // These names are the same in every language, and no single value contains them.
   if (label === "iPhone" || label === "iPad") return label;
@@ -54,9 +57,12 @@ const prepositions: Partial<Record<string, string>> = {
   "visit:country": text.segments.country,
   "visit:utm_campaign": text.segments.campaign,
   "visit:entry_page": text.segments.entry,
+  "item:name": text.segments.product,
 };
 
 function clause(cause: ChangeCause, subject: Subject): string {
+  if (isLargeOrder(cause.dimensions))
+    return text.largeOrderAdded(formatExpected(Math.abs(cause.effect), subject.kind, subject.currency), cause.effect < 0);
   const [shown, figures] = evidenceOf(cause, subject);
   // A direction control in a visitor's text would reverse the rest of the sentence.
   const name = segmentName(cause).replace(/\p{Bidi_Control}/gu, "");

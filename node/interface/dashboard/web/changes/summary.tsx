@@ -76,9 +76,14 @@ export default function ChangeSummary(props: {
         <Show when={shown()} fallback={<p class="muted">{message()}</p>}>
           {(shown) => (
             <>
-              <p data-testid="changes-sentence">
-                <strong>{shown().sentence[0]}</strong> {shown().sentence[1]}
-              </p>
+              {/* The line stays without a sentence, so that the page does not move when the response arrives. */}
+              <Show when={shown().sentence} fallback={<p class="muted">{text.title}</p>}>
+                {(sentence) => (
+                  <p data-testid="changes-sentence">
+                    <strong>{sentence()[0]}</strong> {sentence()[1]}
+                  </p>
+                )}
+              </Show>
               <button
                 type="button"
                 class="quiet"

@@ -21,7 +21,7 @@ export interface View {
   interval: Interval | null;
   /** Filters are combined with AND. */
   filters: Filter[];
-  /** The goal used for buyers and conversion rates, or `noGoal`. `null` selects all goals with revenue. */
+  /** The goal used for buyers and conversion rates, or `noGoal`. `null` selects orders, or else all goals with revenue. */
   goal: string | null;
   /** Whether the overview sums the revenue of all events, although the period has orders. */
   showsEventRevenue: boolean;

@@ -70,6 +70,14 @@ export function toApi({ operator, dimension, values }: Filter): ApiFilter {
   return isText(operator) ? [operator, dimension, values, { case_sensitive: false }] : [operator, dimension, values];
 }
 
+/** Converts filters for traffic queries. Page views have no items, so item filters select the visits that have a matching item. */
+export function toTrafficFilters(filters: Filter[], segments: { id: number; filters: unknown[] }[]): ApiFilter[] {
+  const expanded = expandSegments(filters, segments);
+  const ofItems = expanded.filter(isItemFilter).map(toApi);
+  if (ofItems.length === 0) return filters.map(toApi);
+  return [...expanded.filter((filter) => !isItemFilter(filter)).map(toApi), ["has_done", ["and", ofItems]]];
+}
+
 const anyEvent: ApiFilter = ["contains", "event:name", [""]];
 
 /**

@@ -11,8 +11,9 @@ import type { Kind } from "./format";
  * - `sales`, `orders` and `items`: the events with revenue, the orders, and the ordered items of the matching visits.
  * - `purchases`: like `sales`, but only with positive amounts.
  * - `goal`: the goal's conversions.
+ * - `buyers` and `conversion`: the people with an order, and the share of visitors who bought. They replace `goal` if the goal is an order.
  */
-export type MetricScope = "all" | "users" | "new" | "returning" | "sales" | "purchases" | OrderScope | "goal";
+export type MetricScope = "all" | "users" | "new" | "returning" | "sales" | "purchases" | OrderScope | "goal" | "buyers" | "conversion";
 
 export type OrderScope = "orders" | "items";
 
@@ -57,6 +58,8 @@ const headlines = [
     // The rate is relative to the visitors of each row, not to all visitors.
     apiNameByDimension: "group_conversion_rate",
   },
+  { name: "buyers", scope: "buyers", apiName: "buyers" },
+  { name: "conversion", scope: "conversion", apiName: "conversion_rate", apiNameByDimension: "group_conversion_rate" },
   { name: "sales", scope: "sales", apiName: "total_revenue" },
   { name: "visits", scope: "all", apiName: "visits" },
   { name: "pageviews", scope: "all", apiName: "pageviews" },
@@ -95,6 +98,8 @@ export interface SiteFeatures {
   hasSales: boolean;
   /** Whether a goal is selected. */
   hasGoal: boolean;
+  /** Whether that goal is the built-in one, which is an order. */
+  hasOrderGoal?: boolean;
   /** How the sales of a period with orders are counted. It is absent for other periods. */
   basis?: OrderScope | "events" | undefined;
 }
@@ -105,9 +110,13 @@ export function salesMetric({ basis }: SiteFeatures): Metric {
   return basis === "events" ? { ...metric, label: text.metrics.eventRevenue } : metric;
 }
 
+/** Returns the scope that has the conversion rate. */
+export const conversionScope = ({ hasOrderGoal }: SiteFeatures): MetricScope => (hasOrderGoal ? "conversion" : "goal");
+
 /** Returns the metrics of a site's overview, most important first. */
 export function metricsOf(features: SiteFeatures): Metric[] {
-  const [traffic, goal] = [metricsInScope("all"), features.hasGoal ? metricsInScope("goal") : []];
+  const scopes: MetricScope[] = features.hasOrderGoal ? ["buyers", "conversion"] : ["goal"];
+  const [traffic, goal] = [metricsInScope("all"), features.hasGoal ? scopes.flatMap(metricsInScope) : []];
   return features.hasSales ? [salesMetric(features), ...goal, ...traffic] : traffic.toSpliced(1, 0, ...goal);
 }
 

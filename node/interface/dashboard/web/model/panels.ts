@@ -111,6 +111,10 @@ export const isComparedColumn = ({ name }: Column): boolean => name === "visitor
 /** In the goals list, each row has the conversion rate of its own goal. */
 const goalRateColumn: Column = column("conversion", "all", "conversion_rate");
 
+/** An order is placed on only one page, so the list of pages counts the people who bought in the same visit. */
+const orderBuyersColumn = (dimension: string): Column =>
+  isEventDimension(dimension) ? column("buyers", "goal", "users") : column("buyers", "all", "buyers");
+
 /** Returns the columns of a tab. */
 export function columnsOf({ dimension, extraColumn, sales: salesFilter, columns: fixed }: Tab, features: SiteFeatures): Column[] {
   if (fixed) return fixed;
@@ -126,7 +130,11 @@ export function columnsOf({ dimension, extraColumn, sales: salesFilter, columns:
     if (!hasSales && !hasGoal) return extraColumn ? ["visitors", extraColumn] : ["visitors"];
     return ["visitors", ...(hasGoal ? (["buyers", "conversion"] as const) : []), ...sales];
   };
-  const overrides = { sales: salesColumn(features), ...(dimension === "event:goal" && { conversion: goalRateColumn }) };
+  const overrides = {
+    sales: salesColumn(features),
+    ...(features.hasOrderGoal && { buyers: orderBuyersColumn(dimension) }),
+    ...(dimension === "event:goal" && { conversion: goalRateColumn }),
+  };
   return names().map((name) => ({ ...columns, ...overrides })[name]);
 }
 

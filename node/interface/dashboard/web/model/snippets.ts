@@ -80,6 +80,12 @@ export const wooCommerceSale = `add_action('woocommerce_thankyou', function ($or
   $sale = [
     'order_id' => (string) $order->get_order_number(),
     'revenue' => ['amount' => (float) $order->get_total(), 'currency' => $order->get_currency()],
+    'order' => [
+      'coupon' => implode(',', $order->get_coupon_codes()) ?: null,
+      'discount' => (float) $order->get_total_discount(false),
+      'tax' => (float) $order->get_total_tax(),
+      'shipping' => (float) $order->get_shipping_total(),
+    ],
     'items' => array_map(fn ($item) => [
       'id' => (string) $item->get_product_id(),
       'name' => $item->get_name(),
@@ -94,6 +100,12 @@ export const wooCommerceSale = `add_action('woocommerce_thankyou', function ($or
   </script>
 <?php });`;
 
+const waitForCookie = `
+  // On the first page, the theme's snippet may not have set its cookie yet.
+  for (let tries = 0; tries < 30 && !(await browser.cookie.get("ringtail_id")); tries++) {
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }`;
+
 /** Shopify's checkout does not load the theme, so a custom pixel sends the shop events. In cookie mode, it reads the tracker's id. */
 export const shopifySale = (target: Target): string => `const item = (variant, quantity) => ({
   id: variant.product.id,
@@ -102,34 +114,58 @@ export const shopifySale = (target: Target): string => `const item = (variant, q
   price: variant.price.amount,
   quantity,
 });
+const paidItem = ({ variant, quantity, finalLinePrice, discountAllocations }) => {
+  // The final price of a line leaves out discounts on the whole order.
+  const discounted = (discountAllocations ?? [])
+    .reduce((rest, { amount }) => rest - amount.amount, variant.price.amount * quantity);
+  const paid = Math.max(0, Math.min(discounted, finalLinePrice?.amount ?? discounted));
+  return { ...item(variant, quantity), price: Number((paid / quantity).toFixed(6)) };
+};
+const paidItems = ({ lineItems }) => lineItems.filter((line) => line.variant).slice(0, 200).map(paidItem);
 const send = async (name, event, fields, path) => {
-  const { origin, pathname } = event.context.document.location;
+  const { location: page, referrer } = event.context.document;
+  // The address of a checkout contains a secret, and its referrer can be a payment provider.
+  const checkoutPath = path ?? (page.pathname.includes("/checkouts/") ? "/checkout" : null);
   fetch(${literal(target.origin + "/api/event")}, {
     method: "POST",
     keepalive: true,
     body: JSON.stringify({
       domain: ${literal(target.domain)},
       name,
-      url: origin + (path ?? pathname),${target.needsConsent ? "\n      consent: true," : ""}
+      url: page.origin + (checkoutPath ?? page.pathname + page.search),
+      referrer: checkoutPath ? undefined : referrer,${target.needsConsent ? "\n      consent: true," : ""}
       visitor: (await browser.cookie.get("ringtail_id")) || undefined,
       ...fields,
     }),
   });
 };
-analytics.subscribe("product_viewed", (event) => {
+analytics.subscribe("product_viewed", async (event) => {${target.options?.includes("cookie") ? waitForCookie : ""}
   send("view_item", event, { items: [item(event.data.productVariant, 1)] });
 });
 analytics.subscribe("product_added_to_cart", (event) => {
   const line = event.data.cartLine;
   if (line) send("add_to_cart", event, { items: [item(line.merchandise, line.quantity)] });
 });
+for (const [step, name] of [
+  ["checkout_started", "begin_checkout"],
+  ["checkout_shipping_info_submitted", "add_shipping_info"],
+  ["payment_info_submitted", "add_payment_info"],
+]) {
+  analytics.subscribe(step, (event) => send(name, event, { items: paidItems(event.data.checkout) }, "/checkout"));
+}
 analytics.subscribe("checkout_completed", (event) => {
-  const { order, totalPrice, lineItems } = event.data.checkout;
-  const lines = lineItems.filter((line) => line.variant).slice(0, 200);
+  const { checkout } = event.data;
+  const codes = (checkout.discountApplications ?? []).filter(({ type }) => type === "DISCOUNT_CODE");
   send("purchase", event, {
-    order_id: order?.id ?? event.id,
-    revenue: { amount: totalPrice.amount, currency: totalPrice.currencyCode },
-    items: lines.map((line) => item(line.variant, line.quantity)),
+    order_id: checkout.order?.id ?? event.id,
+    revenue: { amount: checkout.totalPrice.amount, currency: checkout.totalPrice.currencyCode },
+    order: {
+      coupon: codes.map(({ title }) => title).join(",") || undefined,
+      discount: checkout.discountsAmount?.amount,
+      tax: checkout.totalTax?.amount,
+      shipping: checkout.shippingLine?.price?.amount,
+    },
+    items: paidItems(checkout),
   }, "/checkout/thank-you");
 });`;
 

@@ -43,22 +43,27 @@ const breakdowns = [
 ];
 
 export default function Sales(props: ReportProps) {
-  const { orders, refresh } = props.state;
+  const { orders, refresh, features, totals } = props.state;
   return (
-    <UnlessExpired {...props} error={orders.error()}>
-      <Switch fallback={<NoOrders {...props} />}>
-        <Match when={orders.exist()}>
-          <OrderReports {...props} />
-        </Match>
-        <Match when={orders.error()}>{(message) => <Failure message={message()} onRetry={refresh.now} />}</Match>
-        <Match when={orders.isLoading()}>
-          <div class="card overview is-loading is-placeholder" />
-        </Match>
-        <Match when={props.state.currencies().length > 0}>
-          <PurchaseReports {...props} />
-        </Match>
-      </Switch>
-    </UnlessExpired>
+    <>
+      <UnlessExpired {...props} error={orders.error()}>
+        <Switch fallback={<NoOrders {...props} />}>
+          <Match when={orders.exist()}>
+            <OrderReports {...props} />
+          </Match>
+          <Match when={orders.error()}>{(message) => <Failure message={message()} onRetry={refresh.now} />}</Match>
+          <Match when={orders.isLoading()}>
+            <div class="card overview is-loading is-placeholder" />
+          </Match>
+          <Match when={props.state.currencies().length > 0}>
+            <PurchaseReports {...props} />
+          </Match>
+        </Switch>
+      </UnlessExpired>
+      <Show when={orders.hasOnlyTotals() && features().basis === "orders"}>
+        <Overview {...props} metrics={metricsInScope("orders")} totals={totals()} />
+      </Show>
+    </>
   );
 }
 

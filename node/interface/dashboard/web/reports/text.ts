@@ -26,8 +26,7 @@ const en = {
     loadRates: "Load exchange rates",
     unnumbered: "Some sales in this period were sent without an order number and are not included.",
     showEvents: "Show event revenue",
-    eventRevenue:
-      "Event revenue includes sales without an order number. Refunded orders are not subtracted, and currencies are not converted.",
+    eventRevenue: "Event revenue includes sales without an order number. Refunded orders are not subtracted.",
     showOrders: "Show net sales",
   },
   audience: {
@@ -85,8 +84,7 @@ export const reportsText = localized(en, {
     loadRates: "Wechselkurse laden",
     unnumbered: "Einige Verkäufe in diesem Zeitraum wurden ohne Bestellnummer gesendet und sind nicht enthalten.",
     showEvents: "Ereignisumsatz anzeigen",
-    eventRevenue:
-      "Der Ereignisumsatz enthält auch Verkäufe ohne Bestellnummer. Erstattete Bestellungen werden nicht abgezogen und Währungen nicht umgerechnet.",
+    eventRevenue: "Der Ereignisumsatz enthält auch Verkäufe ohne Bestellnummer. Erstattete Bestellungen werden nicht abgezogen.",
     showOrders: "Nettoumsatz anzeigen",
   },
   audience: {

@@ -28,7 +28,10 @@ const en = {
   ],
   malformed: ["The data could not be read", "Each event needs a name and the address of its page."],
   too_long: ["A value is too long", "Keep event names below 120 characters and page addresses below 2,000."],
-  too_late: ["The event is too old", "Send events within 72 hours, and within the retention period. Import older events from a file."],
+  too_late: [
+    "The event is too old",
+    "Send an event with its own time within 30 days, and within the retention period. Import older events from a file.",
+  ],
   poisoned: ["The event could not be processed", "This is an error in Ringtail. Report it to your administrator."],
   not_a_pageview: ["The request is not a page view", "Images, scripts, redirects and errors are skipped on purpose."],
   absurd_time: ["The time of the event is implausible", "Check the sender's clock and the format of the time."],
@@ -46,6 +49,10 @@ const en = {
   wrong_secret: [
     "The request names a source, but has the wrong secret",
     "Enter the sender's secret for that source, or send with an access key instead.",
+  ],
+  key_required: [
+    "A refund or a change to an order has no access key",
+    "This site accepts sales only with an access key. Send the event from your server, or turn that setting off.",
   ],
   other_host: ["The request is for another host", "Import the log into that site, or count all hosts."],
   blank: ["The line is empty", "No action is needed."],
@@ -90,7 +97,7 @@ const explanations = localized<Record<ReasonName, Explanation>>(en, {
   too_long: ["Ein Wert ist zu lang", "Ereignisnamen dürfen 120 Zeichen lang sein, Seitenadressen 2.000."],
   too_late: [
     "Das Ereignis ist zu alt",
-    "Senden Sie Ereignisse innerhalb von 72 Stunden und der Aufbewahrungsfrist. Ältere Ereignisse können Sie aus einer Datei importieren.",
+    "Senden Sie ein Ereignis mit eigener Zeitangabe innerhalb von 30 Tagen und der Aufbewahrungsfrist. Ältere Ereignisse können Sie aus einer Datei importieren.",
   ],
   poisoned: ["Das Ereignis konnte nicht verarbeitet werden", "Das ist ein Fehler in Ringtail. Melden Sie ihn Ihrem Administrator."],
   not_a_pageview: ["Die Anfrage ist kein Seitenaufruf", "Bilder, Skripte, Weiterleitungen und Fehler werden absichtlich übersprungen."],
@@ -113,6 +120,10 @@ const explanations = localized<Record<ReasonName, Explanation>>(en, {
     "Die Anfrage nennt eine Datenquelle, hat aber das falsche Secret",
     "Tragen Sie das Secret des Absenders bei der Datenquelle ein, oder senden Sie stattdessen mit einem Zugangsschlüssel.",
   ],
+  key_required: [
+    "Einer Erstattung oder Bestelländerung fehlt der Zugangsschlüssel",
+    "Diese Website nimmt Verkäufe nur mit Zugangsschlüssel an. Senden Sie das Ereignis von Ihrem Server, oder schalten Sie die Einstellung aus.",
+  ],
   other_host: ["Die Anfrage gilt einem anderen Host", "Importieren Sie das Log in jene Website, oder zählen Sie alle Hosts."],
   blank: ["Die Zeile ist leer", "Sie müssen nichts tun."],
   comment: ["Die Zeile ist eine Kopfzeile oder ein Kommentar", "Sie müssen nichts tun."],
@@ -134,6 +145,7 @@ const sections: Partial<Record<ReasonName, string>> = {
   excluded_host: "exclusions",
   over_quota: "usage",
   wrong_secret: "sources",
+  key_required: "tracking",
 };
 
 const isKnown = (name: string): name is ReasonName => Object.hasOwn(explanations, name);

@@ -87,6 +87,7 @@ export const de: Texts = {
     addFilter: "Filter",
     clear: "Filter entfernen",
     goal: "Ziel",
+    goalOfOrders: "Ziel: Bestellungen",
     goalOfSales: "Ziel: Verkäufe",
     goalNamed: (name) => `Ziel: ${name}`,
     noGoal: "Kein Ziel",
@@ -201,6 +202,7 @@ export const de: Texts = {
     "visit:first_source": "Erste Quelle",
     "event:title": "Seitentitel",
     "event:search_term": "Suchbegriff",
+    "event:revenue": "Betrag",
     "item:name": "Produkt",
     "item:category": "Kategorie",
     "item:variant": "Variante",
@@ -264,6 +266,7 @@ export const de: Texts = {
     map: "Weltkarte. Die Liste hat dieselben Zahlen.",
     goalsHint:
       "Ein Ziel ist ein wichtiges Ereignis, etwa ein Kauf. Erstellen Sie eines, um zu sehen, wie viele Besucher es erreichen und woher sie kommen.",
+    ordersHint: "Bestellungen zählen bereits als Ziel. Legen Sie ein Ziel an, um ein weiteres Ereignis zu messen.",
     salesHint: (event) => `Umsatz kommt mit dem Ereignis „${event}“. Machen Sie es zum Ziel, um zu sehen, wer kauft.`,
     makeGoal: (event) => `„${event}“ zum Ziel machen`,
     propertiesHint: "Nennen Sie eine Eigenschaft, die Ihre Ereignisse senden.",

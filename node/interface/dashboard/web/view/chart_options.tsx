@@ -12,6 +12,7 @@ export function ChartOptions(props: {
   /** False for all time, which has no comparison. */
   canCompare: boolean;
   goals: SiteProfile["goals"];
+  hasOrders: boolean;
   hasGoal: boolean;
   currencies: string[];
   currency: string | null;
@@ -20,7 +21,9 @@ export function ChartOptions(props: {
   onView: (change: Partial<View>) => void;
 }) {
   const goals = (): [string, string][] => [
-    ...(props.goals.some((goal) => goal.hasRevenue) ? [["", text.view.goalOfSales] satisfies [string, string]] : []),
+    ...(props.hasOrders || props.goals.some((goal) => goal.hasRevenue)
+      ? [["", props.hasOrders ? text.view.goalOfOrders : text.view.goalOfSales] satisfies [string, string]]
+      : []),
     ...props.goals.map(({ name }): [string, string] => [name, text.view.goalNamed(name)]),
     [noGoal, text.view.noGoal],
   ];

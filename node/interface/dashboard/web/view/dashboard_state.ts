@@ -4,8 +4,8 @@ import { createEffect, createMemo, createSignal, on } from "solid-js";
 import type { Answer, Query, Site } from "../api/types";
 import { defaultPeriod, type View } from "../model/address";
 import { type Range, todayIn } from "../model/dates";
-import { expandSegments, filterForRow, isItemFilter, toApi, toggle, toVisitFilters } from "../model/filters";
-import { apiMetricNames, type MetricScope, type SiteFeatures, salesMetric } from "../model/metrics";
+import { expandSegments, filterForRow, isItemFilter, toggle, toTrafficFilters, toVisitFilters } from "../model/filters";
+import { apiMetricNames, type MetricScope, metricsOf, type SiteFeatures, salesMetric } from "../model/metrics";
 import { comparisonQuery, comparisonRange, latestRange, type Period, resolvePeriod } from "../model/period";
 import type { ReportPage } from "../model/routes";
 import { amounts, numberOf } from "../model/values";
@@ -57,27 +57,32 @@ export function createDashboardState(props: DashboardProps) {
   const segments = createRecords(domain, "segments");
   const notes = createRecords(domain, "annotations");
   const site = createSiteProfile(domain, goals.list, liveTick, () => dateRange(range()), refreshTick);
-  const target = createMemo(() => selectGoals(site(), props.view.goal));
   const filters = createMemo(() => expandSegments(props.view.filters, segments.list()));
   createEffect(() => site().firstDay === today() && setFallback({ from: today(), to: today() }));
-  const context = createMemo(
-    (): QueryContext => ({
-      site_id: domain(),
-      date_range: dateRange(range()),
-      filters: props.view.filters.map(toApi),
-      visitFilters: toVisitFilters(filters()),
-      compare: comparisonQuery(period(), before(), props.view.comparison),
-      ...target(),
-    }),
-  );
+  const dates = createMemo(() => ({
+    site_id: domain(),
+    date_range: dateRange(range()),
+    compare: comparisonQuery(period(), before(), props.view.comparison),
+  }));
 
-  const orders = createOrders(site, context, refreshTick);
+  const orders = createOrders(site, dates, refreshTick);
   const basis = createMemo((): SiteFeatures["basis"] => {
-    // Expired days keep only unconverted revenue, which must not look like sales in the reporting currency.
+    if (orders.hasOnlyTotals()) return props.page === "sales" && filters().length === 0 ? "orders" : "events";
+    // Lists of expired days have only the revenue of events, which must not look like net sales.
     if (!orders.exist()) return orders.error() && props.site.currency ? "events" : undefined;
     if (props.view.showsEventRevenue && props.page === "dashboard") return "events";
     return filters().some(isItemFilter) ? "items" : "orders";
   });
+  const countsOrders = (): boolean => orders.exist() && basis() !== "events";
+  const target = createMemo(() => selectGoals(site(), props.view.goal, countsOrders()));
+  const context = createMemo(
+    (): QueryContext => ({
+      ...dates(),
+      filters: toTrafficFilters(props.view.filters, segments.list()),
+      visitFilters: toVisitFilters(filters()),
+      ...target(),
+    }),
+  );
   const features = createMemo(
     (): SiteFeatures => ({ ...featuresOf(site(), target()), ...(basis() && { hasSales: true, basis: basis() }) }),
   );
@@ -88,10 +93,13 @@ export function createDashboardState(props: DashboardProps) {
     () => (orders.isSettled() && features().hasSales ? totalQuery(context(), salesScope()) : null),
     refreshTick,
   );
-  const converted = createReport(
-    () => (features().hasGoal && props.page === "dashboard" ? totalQuery(context(), "goal") : null),
-    refreshTick,
-  );
+  const createGoalReport = (scope: MetricScope) =>
+    createReport(() => {
+      const isShown = props.page === "dashboard" && orders.isSettled() && metricsOf(features()).some((metric) => metric.scope === scope);
+      return isShown ? totalQuery(context(), scope) : null;
+    }, refreshTick);
+  const [converted, buyers, conversion] = [createGoalReport("goal"), createGoalReport("buyers"), createGoalReport("conversion")];
+  const reports = [total, salesReport, converted, buyers, conversion];
   // Just after the basis changes, the response still has the metrics of the previous one.
   const sales = (): Answer | null =>
     salesReport.request()?.metrics[0] === apiMetricNames(salesScope(), false)[0] ? salesReport.response() : null;
@@ -108,7 +116,8 @@ export function createDashboardState(props: DashboardProps) {
       request &&
       JSON.stringify([request.site_id, request.date_range, request.filters ?? []]) ===
         JSON.stringify([domain(), context().date_range, context().filters]);
-    return !!isCurrent && !visitors();
+    // Orders from a server or a file can have no visitor.
+    return !!isCurrent && !visitors() && orders.isSettled() && !orders.isLoading() && !salesReport.isLoading() && currencies().length === 0;
   });
 
   const activeDays = createReport(
@@ -179,6 +188,7 @@ export function createDashboardState(props: DashboardProps) {
     notes,
     profile: site,
     orders,
+    countsOrders,
     features,
     filters,
     context,
@@ -189,9 +199,15 @@ export function createDashboardState(props: DashboardProps) {
     isEmpty,
     addGoal,
     panelProps,
-    totals: (): Totals => ({ all: total.response(), [salesScope()]: sales(), goal: converted.response() }),
-    error: (): string | null => total.error() ?? salesReport.error() ?? converted.error(),
-    isSlow: (): boolean => total.isSlow() || salesReport.isSlow() || converted.isSlow(),
+    totals: (): Totals => ({
+      all: total.response(),
+      [salesScope()]: sales(),
+      goal: converted.response(),
+      buyers: buyers.response(),
+      conversion: conversion.response(),
+    }),
+    error: (): string | null => reports.find((report) => report.error())?.error() ?? null,
+    isSlow: (): boolean => reports.some((report) => report.isSlow()),
   };
 }
 

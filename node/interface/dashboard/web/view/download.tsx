@@ -10,7 +10,7 @@ import { createSlow } from "./report";
 import { useClient } from "./session";
 
 /** The metrics of these scopes have unique names, so their columns need no prefix. */
-const unprefixedScopes = ["sales", "purchases", "orders", "items", "users"];
+const unprefixedScopes = ["sales", "purchases", "orders", "items", "users", "buyers", "conversion"];
 
 /** Downloads the joined rows of one query for each scope. The first query determines the rows. */
 export function Download(props: { queries: () => [scope: string, query: Query | null][]; label: string }) {

@@ -80,10 +80,14 @@ function PropertyForm(props: { onName: (key: string) => void }) {
 
 function NoGoal(props: GoalsProps) {
   const { attempt, ErrorMessage } = createAttempt();
+  const hint = (): string => {
+    if (props.features.hasOrderGoal) return text.panels.ordersHint;
+    return props.site.sales[0] ? text.panels.salesHint(props.site.sales[0]) : text.panels.goalsHint;
+  };
   const suggestions = (): string[] => [...new Set([...props.site.sales, ...props.site.events])].slice(0, suggestionsMax);
   return (
     <div class="note" data-testid="no-goal">
-      <p class="muted">{props.site.sales[0] ? text.panels.salesHint(props.site.sales[0]) : text.panels.goalsHint}</p>
+      <p class="muted">{hint()}</p>
       <div class="row">
         <For each={suggestions()}>
           {(event) => (

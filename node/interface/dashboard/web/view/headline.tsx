@@ -61,7 +61,9 @@ function Tile(props: TileContext & { metric: Metric }) {
   };
   // Sales are judged by the number of orders or buyers, if it is known.
   const isMeaningful = (): boolean => {
-    const sample = props.metric.scope === "sales" ? (props.responses.goal ?? props.responses.all)?.results[0] : row();
+    const { goal, all, buyers } = props.responses;
+    const samples: Totals = { ...props.responses, sales: goal ?? all ?? null, conversion: buyers ?? null };
+    const sample = samples[props.metric.scope]?.results[0];
     const size = (values: Value[] = []): number => numberOf(values.find((value) => typeof value === "number")) ?? 0;
     return isLargeSample(size(sample?.comparison?.metrics), size(sample?.metrics));
   };

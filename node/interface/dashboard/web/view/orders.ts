@@ -6,20 +6,27 @@ import type { QueryContext } from "./query_context";
 import { createReport } from "./report";
 import type { SiteProfile } from "./site_profile";
 
-export function createOrders(profile: Accessor<SiteProfile>, context: Accessor<QueryContext>, refreshTick: Accessor<number>) {
+export function createOrders(
+  profile: Accessor<SiteProfile>,
+  context: Accessor<Pick<QueryContext, "site_id" | "date_range" | "compare">>,
+  refreshTick: Accessor<number>,
+) {
   const isShop = (): boolean => profile().sales.length > 0 || profile().events.some((name) => name.toLowerCase() === "purchase");
-  const query = (): Query | null => {
+  const query = (metrics = ["orders", "refunds", "buyers"]): Query | null => {
     const { site_id, date_range, compare } = context();
-    return isShop() ? { site_id, date_range, metrics: ["orders", "refunds"], ...(compare && { include: { compare } }) } : null;
+    return isShop() ? { site_id, date_range, metrics, ...(compare && { include: { compare } }) } : null;
   };
-  const report = createReport(query, refreshTick);
+  const report = createReport(() => query(), refreshTick);
+  const totals = createReport(() => (report.error() ? query(["orders"]) : null), refreshTick);
   const isCurrent = (): boolean => JSON.stringify(report.request()) === JSON.stringify(query());
-  // The query fails for a period whose orders have expired. The previous period's response then no longer applies.
+  // Buyers cannot be counted in a period whose orders have expired. The previous period's response then no longer applies.
   const row = () => (report.error() && !isCurrent() ? undefined : report.response()?.results[0]);
   const hasAnswer = (): boolean => !isShop() || !!report.response() || !!report.error() || report.isSlow();
   return {
     /** Whether the period or its comparison has an order or a refund, regardless of the filters. */
     exist: createMemo(() => [row(), row()?.comparison].some((part) => part?.metrics.some(Boolean))),
+    /** Whether retention has left only the totals of orders, which allow no filters, lists or buyers. */
+    hasOnlyTotals: createMemo(() => !row() && !totals.error() && !!totals.response()?.results[0]?.metrics[0]),
     error: report.error,
     isLoading: report.isLoading,
     isSettled: createMemo((was) => was === true || (profile().isSettled && hasAnswer())),

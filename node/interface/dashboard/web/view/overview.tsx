@@ -38,7 +38,19 @@ const ChangeSummary = lazyPage(() => import("../changes/summary"));
 /** With more buckets than this, bars would be too thin. */
 const barsMax = 100;
 /** The order of the columns in a download. */
-const scopeOrder: MetricScope[] = ["all", "users", "new", "returning", "sales", "purchases", "orders", "items", "goal"];
+const scopeOrder: MetricScope[] = [
+  "all",
+  "users",
+  "new",
+  "returning",
+  "sales",
+  "purchases",
+  "orders",
+  "items",
+  "goal",
+  "buyers",
+  "conversion",
+];
 
 /** `children` are displayed over the chart when the period is empty. */
 export function Overview(props: ReportProps & { metrics: Metric[]; totals: Totals; children?: JSX.Element }) {
@@ -183,6 +195,7 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
             view={props.view}
             canCompare={state.range() !== null}
             goals={isFirstPage ? state.profile().goals : []}
+            hasOrders={isFirstPage && state.countsOrders()}
             hasGoal={state.features().hasGoal}
             currencies={shownMetrics().some(({ kind }) => kind === "money") ? state.currencies() : []}
             currency={state.currency()}

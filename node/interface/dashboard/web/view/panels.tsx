@@ -16,7 +16,10 @@ export function Panels(props: GoalsProps) {
     // Other events, such as additions to the cart, can have the same property.
     const { goals, hasRevenue } = props.context;
     return [
-      { dimension: propertyDimension(key), sales: hasRevenue ? ["is", "event:goal", goals] : ["is", "event:name", props.site.sales] },
+      {
+        dimension: propertyDimension(key),
+        sales: hasRevenue && goals.length > 0 ? ["is", "event:goal", goals] : ["is", "event:name", props.site.sales],
+      },
     ];
   });
   return (

@@ -2,11 +2,15 @@
 
 import type { Accessor } from "solid-js";
 import type { Query } from "../api/types";
+import { isItemDimension } from "../model/dimensions";
 import type { ApiFilter, Filter } from "../model/filters";
 import { apiMetricNames, type MetricScope, type SiteFeatures } from "../model/metrics";
 
 /** Selects the events with positive revenue. The API compares amounts as decimal text. */
 export const purchaseFilter: ApiFilter = ["matches", "event:revenue", ["^[0.]*[1-9]"]];
+
+/** The API computes a conversion rate only if a filter tests goals, so this adds a pattern that matches no goal. */
+const orderGoalFilter: ApiFilter = ["or", [purchaseFilter, ["matches", "event:goal", [".^"]]]];
 
 /** The query parameters that all reports on the page share. */
 export interface QueryContext {
@@ -16,9 +20,9 @@ export interface QueryContext {
   /** The filters for goal and revenue queries. See `toVisitFilters`. */
   visitFilters: ApiFilter[];
   compare: NonNullable<Query["include"]>["compare"];
-  /** The goals used for buyers and conversion rates. */
+  /** The goals used for buyers and conversion rates. If there are none, orders are the goal. */
   goals: string[];
-  /** Whether these goals have revenue. */
+  /** Whether the people who reach these goals are called buyers. */
   hasRevenue: boolean;
 }
 
@@ -43,9 +47,12 @@ export function filtersOf({ filters, visitFilters, goals }: QueryContext, scope:
   if (scope === "purchases") return [...visitFilters, purchaseFilter];
   if (scope === "users") return filters;
   if (scope === "new" || scope === "returning") return [...filters, ["is", "visit:visitor_type", [scope]]];
-  const reached: ApiFilter = ["is", "event:goal", goals];
-  if (isEventLevel) return scope === "goal" ? [...filters, ["has_done", reached]] : filters;
-  return scope === "goal" ? [...visitFilters, reached] : visitFilters;
+  if (scope !== "goal" && scope !== "conversion") return isEventLevel ? filters : visitFilters;
+  const reached: ApiFilter = goals.length > 0 ? ["is", "event:goal", goals] : orderGoalFilter;
+  if (!isEventLevel) return [...visitFilters, reached];
+  // The purchase itself must have the product, as in the totals.
+  const ofItems = visitFilters.filter(([, dimension]) => typeof dimension === "string" && isItemDimension(dimension));
+  return [...filters, ["has_done", ofItems.length > 0 ? ["and", [reached, ...ofItems]] : reached]];
 }
 
 /** Returns the query for the totals of a scope and their comparison. */

@@ -12,7 +12,7 @@ import { createReport } from "./report";
 const namesMax = 200;
 
 /** Events that are never offered as goals. */
-const automaticEvents = ["pageview", "engagement", "repeated_order", "404"];
+const automaticEvents = ["pageview", "engagement", "repeated_order", "cancelled_order", "unconfirmed_order", "404"];
 
 export interface SiteProfile {
   /** False until the site's events are known. It becomes true earlier if that request fails or is slow. */
@@ -77,16 +77,21 @@ export function createSiteProfile(
 export interface GoalSelection {
   goals: string[];
   hasRevenue: boolean;
+  hasOrderGoal: boolean;
 }
 
-/** Returns the goals used for buyers and conversion rates: the selected goal, or else all goals with revenue. */
-export function selectGoals(profile: SiteProfile, chosen: string | null): GoalSelection {
+/** Returns the goals used for buyers and conversion rates: the selected goal, or else orders, or else all goals with revenue. */
+export function selectGoals(profile: SiteProfile, chosen: string | null, hasOrders: boolean): GoalSelection {
   const named = profile.goals.filter((goal) => goal.name === chosen);
+  if (hasOrders && named.length === 0 && chosen !== noGoal) return { goals: [], hasRevenue: true, hasOrderGoal: true };
   const goals = named.length > 0 ? named : chosen === noGoal ? [] : profile.goals.filter((goal) => goal.hasRevenue);
-  return { goals: goals.map((goal) => goal.name), hasRevenue: goals.length > 0 && goals.every((goal) => goal.hasRevenue) };
+  // In a shop with orders, only the people with an order are called buyers.
+  const hasRevenue = !hasOrders && goals.length > 0 && goals.every((goal) => goal.hasRevenue);
+  return { goals: goals.map((goal) => goal.name), hasRevenue, hasOrderGoal: false };
 }
 
 export const featuresOf = (profile: SiteProfile, selection: GoalSelection): SiteFeatures => ({
   hasSales: profile.sales.length > 0,
-  hasGoal: selection.goals.length > 0,
+  hasGoal: selection.hasOrderGoal || selection.goals.length > 0,
+  hasOrderGoal: selection.hasOrderGoal,
 });

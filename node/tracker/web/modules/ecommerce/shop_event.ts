@@ -1,6 +1,6 @@
 // Converts the parameters of a GA4 shop event to event options.
 
-import type { EventOptions, Item } from "../../types";
+import type { EventOptions, Item, Order } from "../../types";
 
 /** GA4 has the same limit. */
 const itemsMax = 200;
@@ -26,7 +26,7 @@ interface ShopItem extends Pick<Item, "id" | "name" | "price" | "quantity"> {
   currency?: string;
 }
 
-export interface ShopParameters {
+export interface ShopParameters extends Pick<Order, "coupon" | "tax" | "shipping"> {
   transaction_id?: string | number;
   value?: number | string;
   currency?: string;
@@ -45,6 +45,8 @@ export function toOptions(name: string, parameters: ShopParameters, defaultCurre
   if (!orderEvents.includes(name)) return options;
 
   options.order_id = present(parameters.transaction_id);
+  // The tax and shipping of a refund are the refunded parts, so they must not replace those of the order.
+  if (name === "purchase" && options.order_id != null) options.order = toOrder(parameters);
   const amount = present(parameters.value) ?? totalOf(items);
   const currency = parameters.currency || items[0]?.currency || defaultCurrency;
   if (name === "refund") {
@@ -66,6 +68,11 @@ export function toOptions(name: string, parameters: ShopParameters, defaultCurre
 
 /** Templates render a missing value as `null` or an empty string. */
 const present = <T>(value: T | null): T | undefined => (value === "" || value === null ? undefined : value);
+
+function toOrder({ coupon, tax, shipping }: ShopParameters): Order | undefined {
+  const order = { coupon: coupon ? String(coupon) : undefined, tax: present(tax), shipping: present(shipping) };
+  return Object.values(order).some((value) => value != null) ? order : undefined;
+}
 
 const toItem = (item: ShopItem): Item => ({
   id: present(item.item_id ?? item.id),

@@ -45,11 +45,11 @@ impl ExpectedAnalysis {
         };
         let expected = cases.into_iter().map(|case| {
             let mut own = document(&case.statements[0]);
-            let mut response = own["result"].take();
+            let mut response = without_timing(own["result"].take());
             response["comparison"] = json!(
                 case.statements
                     .get(1)
-                    .map(|sql| document(sql)["result"].take())
+                    .map(|sql| without_timing(document(sql)["result"].take()))
             );
             Self {
                 case,
@@ -105,6 +105,13 @@ impl ExpectedAnalysis {
                 links.sort_by_key(|link| [link["from"].as_u64(), link["to"].as_u64()]);
             }
         }
+        for pointer in ["/steps", "/comparison/steps"] {
+            let steps = response.pointer_mut(pointer).and_then(Value::as_array_mut);
+            for step in steps.into_iter().flatten() {
+                let counts = ["dropped", "open"].map(|name| step[name].as_u64().unwrap());
+                step["unfinished"] = json!(counts[0] + counts[1]);
+            }
+        }
         compare(&response, &self.response, "")
             .map_err(|error| format!("{route} {body}\n    {error}"))?;
         if self.cell.is_null() {
@@ -133,6 +140,21 @@ impl ExpectedAnalysis {
         compare(&response, &self.cell["visits"], "")
             .map_err(|error| format!("visits {body}\n    {error}"))
     }
+}
+
+/// Replaces the numbers of a funnel that depend on the time of the request with the sum of its dropped and open attempts.
+fn without_timing(mut result: Value) -> Value {
+    let may_be_open = result
+        .as_object_mut()
+        .and_then(|it| it.remove("may_be_open"));
+    if may_be_open == Some(json!(true)) {
+        for step in result["steps"].as_array_mut().unwrap() {
+            step["unfinished"] = step["dropped"].take();
+            let fields = step.as_object_mut().unwrap();
+            fields.retain(|name, _| !["dropped", "left_site", "went_to"].contains(&name.as_str()));
+        }
+    }
+    result
 }
 
 /// Compares all fields of `expected` with `found`, allowing for rounding.

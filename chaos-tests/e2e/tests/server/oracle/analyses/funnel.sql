@@ -1,9 +1,9 @@
 candidates AS (
     SELECT *, $steps AS fills, $dimension AS label, $sequence AS sequence, row_number() OVER (PARTITION BY $sequence ORDER BY event) AS place
-    FROM in_period),
+    FROM (SELECT seen.*, visit IN (FROM matching) AND time < until_ms AS may_begin FROM seen, period WHERE time >= from_ms)),
 steps AS (SELECT range AS step FROM range($count)),
 reached(attempt, sequence, began, step, place, event, time, seconds) AS (
-    SELECT event, sequence, time, 0, place, event, time, NULL::DOUBLE FROM candidates WHERE fills[1] AND is_matching
+    SELECT event, sequence, time, 0, place, event, time, NULL::DOUBLE FROM candidates WHERE fills[1] AND may_begin
     UNION ALL
     SELECT attempt, r.sequence, began, step + 1, min(c.place), min(c.event), min(c.time), min(c.time - r.time) / 1000
     FROM reached r JOIN candidates c ON c.sequence = r.sequence AND c.place > r.place
@@ -11,6 +11,8 @@ reached(attempt, sequence, began, step, place, event, time, seconds) AS (
     GROUP BY attempt, r.sequence, began, step),
 attempts AS (
     SELECT attempt, person, label, began, max(step) AS furthest FROM reached JOIN candidates c ON c.event = attempt GROUP BY ALL),
+-- Whether such an attempt is open or dropped depends on the time of the request.
+timing AS (SELECT coalesce(max(began) + 1000::BIGINT * $within_seconds > epoch_ms(now()), false) AS may_be_open FROM attempts),
 -- The rows without a value are those of the whole funnel.
 passed AS (
     SELECT value, step, seconds, event, visit, point, step = furthest AND step + 1 < $count AS is_dropped
@@ -21,7 +23,7 @@ passed AS (
 exits AS (
     SELECT step, kind, name, count(*) AS visitors FROM (
         SELECT step, p.event, arg_min(later.kind, later.event) AS kind, arg_min(later.point, later.event) AS name
-        FROM passed p JOIN in_period later ON later.visit = p.visit AND later.event > p.event AND later.point <> p.point
+        FROM passed p JOIN seen later ON later.visit = p.visit AND later.event > p.event AND later.point <> p.point
         WHERE is_dropped AND value IS NULL GROUP BY ALL)
     GROUP BY ALL),
 totals AS (
@@ -45,8 +47,9 @@ result AS (
     SELECT
         (SELECT list(struct_pack(visitors, conversion_rate, step_rate, median_seconds, mean_seconds, dropped,
             left_site := dropped - coalesce(stayed, 0), went_to) ORDER BY step) FROM totals) AS steps,
+        (FROM timing) AS may_be_open,
         (SELECT list(b ORDER BY visitors[1] DESC, label)[:$limit] FROM breakdown b) AS breakdown,
         (SELECT list(struct_pack(label, visitors) ORDER BY bucket) FROM trend t) AS trend),
 cells AS (
     SELECT to_json(struct_pack(step, dropped, value)) AS cell, visit
-    FROM passed, (VALUES (false), (true)) choices(dropped) WHERE is_dropped OR NOT dropped)
+    FROM passed, (VALUES (false), (true)) choices(dropped), timing WHERE is_dropped AND NOT may_be_open OR NOT dropped)

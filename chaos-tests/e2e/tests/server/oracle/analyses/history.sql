@@ -14,9 +14,8 @@ SELECT id, time, visitor, user_id, coalesce(visitor, ip) AS client, visitor NOT 
     order_id NOT NULL AND time > min(time) OVER (PARTITION BY order_id) AS is_repeat,
     if(is_repeat, 'repeated_order', sent.name) AS name,
     NOT is_repeat AND (order_id NOT NULL OR coalesce(revenue.amount > 0, false)) AS is_purchase,
-    if(order_id NOT NULL, revenue.rate, NULL) AS order_rate,
-    if(is_repeat, NULL, revenue.amount * coalesce(order_rate, 1)) AS amount,
-    if(order_rate IS NULL, revenue.currency, 'EUR') AS currency,
+    if(is_repeat, NULL, revenue.amount * coalesce(revenue.rate, 1)) AS amount,
+    if(revenue.rate IS NULL, revenue.currency, 'EUR') AS currency,
     regexp_extract(url, '//([^/]+)', 1) AS hostname, regexp_extract(url, '//[^/]+([^?]+)', 1) AS page,
     coalesce(nullif(regexp_extract(url, 'utm_source=(.*)', 1), ''), 'Direct / None') AS origin,
     if(user_agent LIKE '%iPhone%', 'Mobile', if(user_agent LIKE '%iPad%', 'Tablet', 'Desktop')) AS agent,
@@ -32,7 +31,8 @@ SELECT *, row_number() OVER (ORDER BY start, visitor_number) AS visit,
     if(is_lasting, first_value(source) OVER history, '(unknown)') AS first_source
 FROM (
     SELECT client, run, coalesce(linked_user, client) AS person, has_id AS is_lasting, visitor_number,
-        min(time) AS start, max(time) AS finish, arg_min(origin, time) AS source, arg_min(agent, time) AS device,
+        min(time) AS start, max(time) AS finish, arg_min(agent, time) AS device,
+        coalesce(arg_min(origin, time) FILTER (name = 'pageview' OR origin <> 'Direct / None'), 'Direct / None') AS source,
         arg_min(page, time) FILTER (name = 'pageview') AS entry_page
     FROM numbered
     LEFT JOIN (SELECT visitor, min(user_id) AS linked_user FROM sent GROUP BY ALL) USING (visitor)
@@ -47,6 +47,12 @@ SELECT *, false AS is_engagement,
     if(name = 'pageview', 'page', 'event') AS kind, if(name = 'pageview', page, name) AS point,
     CASE WHEN name = 'Signup' THEN ['Signup'] WHEN point = '/thanks' THEN ['Thanks'] ELSE [] END AS goals
 FROM numbered JOIN visits USING (client, run);
+
+-- The start of each visit, and its first click on each other campaign.
+CREATE TABLE touch_points AS
+SELECT visit, 0 AS place, NULL AS click_time, source AS touch_source FROM visits
+UNION ALL
+SELECT visit, min(event), min(time), origin FROM seen WHERE origin NOT IN ('Direct / None', source) GROUP BY visit, origin;
 
 -- The difficult situations that the generated events must contain.
 CREATE VIEW situations AS UNPIVOT (
@@ -64,6 +70,7 @@ CREATE VIEW situations AS UNPIVOT (
         count_if(a.visit = b.visit AND local_time(b.time) < local_time(a.time)) AS "visits across a repeated hour",
         count_if(a.visit = b.visit AND a.user_id IS NULL AND b.user_id NOT NULL) AS "logins during a visit",
         count_if(NOT a.has_id AND b.is_purchase) AS "buyers without ids",
+        count_if(a.visit = b.visit AND b.origin NOT IN ('Direct / None', b.source)) AS "clicks during a visit",
         count_if(b.is_repeat) AS "repeated orders",
         count_if(b.is_purchase AND b.name <> 'purchase') AS "purchases that are not orders",
         count_if(a.is_purchase AND b.is_purchase AND a.currency <> b.currency) AS "buyers with two currencies",

@@ -100,12 +100,7 @@ impl ErasureJob {
                 .await;
         }
         tracing::info!(erasure = %id, visitors = linked.visitors.len(), "erase: subject resolved");
-        self.execute(MetadataCommand::ResolveErasure {
-            erasure: id,
-            visitors: linked.visitors.into_iter().collect(),
-            until: linked.until,
-        })
-        .await
+        self.execute(linked.into_command(id)).await
     }
 
     /// Erases the subjects resolved so far. Subjects resolved later wait for the next round.

@@ -2,11 +2,13 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ringtail_analytics::{ExclusionFilter, ExclusionSubject, RuleSet};
+use ringtail_analytics::{Exclusion, ExclusionFilter, ExclusionSubject, RuleSet};
 use ringtail_archive::IndexKey;
 use ringtail_history::{HistoryError, SiteHistory};
-use ringtail_metadata::{ERASED_VISITORS_MAX, Erasure, ErasureSubject};
-use ringtail_proto::{LogIndex, SiteId, UnixMillis, subject_hash};
+use ringtail_metadata::{
+    DeviceSpan, ERASED_VISITORS_MAX, Erasure, ErasureId, ErasureSubject, MetadataCommand,
+};
+use ringtail_proto::{Feature, LogIndex, SiteId, UnixMillis, subject_hash};
 
 use super::{ErasureError, ErasureJob};
 use crate::archive::{exclusions, index_keys};
@@ -19,13 +21,47 @@ pub(super) const AHEAD_MS_MAX: i64 = 61_000;
 pub(super) struct ResolvedIdentity {
     /// The hashes of the user's visitors. The set is incomplete if it exceeds the limit.
     pub(super) visitors: BTreeSet<u64>,
+    /// The user's periods on the devices that others use too. These devices are not among `visitors`.
+    pub(super) shared_devices: Vec<DeviceSpan>,
     /// Events up to this time are erased.
     pub(super) until: UnixMillis,
 }
 
 impl ResolvedIdentity {
     pub(super) fn exceeds_limit(&self) -> bool {
-        self.visitors.len() > ERASED_VISITORS_MAX
+        self.visitors.len() + self.shared_devices.len() > ERASED_VISITORS_MAX
+    }
+
+    pub(super) fn into_command(self, erasure: ErasureId) -> MetadataCommand {
+        let (visitors, shared_devices, until) = (
+            Vec::from_iter(self.visitors),
+            self.shared_devices,
+            self.until,
+        );
+        if shared_devices.is_empty() {
+            MetadataCommand::ResolveErasure {
+                erasure,
+                visitors,
+                until,
+            }
+        } else {
+            MetadataCommand::ResolveSharedErasure {
+                erasure,
+                visitors,
+                shared_devices,
+                until,
+            }
+        }
+    }
+
+    /// Returns the exclusions of the subject's events at any time.
+    pub(super) fn exclusions(&self, erasure: &Erasure) -> Vec<Exclusion> {
+        exclusions(&Erasure {
+            visitors: self.visitors.iter().copied().collect(),
+            shared_devices: self.shared_devices.clone(),
+            until: UnixMillis(i64::MAX),
+            ..erasure.clone()
+        })
     }
 }
 
@@ -45,12 +81,23 @@ impl ErasureJob {
         let end = end.map(|position| position.index).unwrap_or_default();
         let mut identity = ResolvedIdentity {
             visitors: BTreeSet::new(),
+            shared_devices: Vec::new(),
             until: UnixMillis(erasure.requested_at.0 + AHEAD_MS_MAX),
         };
         if let ErasureSubject::User(user) = &erasure.subject {
             identity = self
                 .with_linked_visitors(identity, erasure, user, end)
                 .await?;
+        }
+        if !identity.exceeds_limit()
+            && self
+                .metadata
+                .view()
+                .has_feature(Feature::SharedDeviceErasure)
+        {
+            self.separate_shared_devices(&mut identity, erasure, end)
+                .await?;
+            self.add_order_copies(&mut identity, erasure, end).await?;
         }
         if identity.exceeds_limit() {
             return Ok(identity);
@@ -68,12 +115,7 @@ impl ErasureJob {
         end: LogIndex,
     ) -> Result<Option<UnixMillis>, ErasureError> {
         let future = UnixMillis(self.partitions.clock().now().0 + AHEAD_MS_MAX);
-        let resolved = Erasure {
-            visitors: identity.visitors.iter().copied().collect(),
-            until: UnixMillis(i64::MAX),
-            ..erasure.clone()
-        };
-        let excluded = exclusions(&resolved);
+        let excluded = identity.exclusions(erasure);
         let keys = index_keys(erasure.site, &excluded);
         let _permit = self.searches.acquire().await;
         let history = self.history(erasure.site, end)?;

@@ -22,9 +22,10 @@ use super::{
 };
 use crate::{
     AppliedSettings, CompiledRules, GenerationState, RewrittenEvents, SiteState, Values,
+    block::absent_id,
     dedup::ErasedIds,
     id_hash::IdSet,
-    ledger::{LedgerErasure, LedgerKeys, key_of},
+    ledger::{LedgerErasure, LedgerKeys, key_of, spellings},
     rows::minute::minute_number,
     state::{BatchTables, effective_time, event_fields::EventFields, hot_runs::HotRuns},
     visit::{event_run::EventRun, hit_sum::HitKind},
@@ -133,9 +134,13 @@ impl Excerpt {
         }
     }
 
+    fn is_affected(&self, event: &StoredEvent) -> bool {
+        self.visitors.contains(&event.visitor) || self.visitors.contains(&absent_id(event.visitor))
+    }
+
     fn contains(&self, event: &StoredEvent, leader_time: UnixMillis) -> bool {
         let minute = minute_of(effective_time(event, leader_time));
-        self.visitors.contains(&event.visitor) || self.minutes.contains(&minute)
+        self.is_affected(event) || self.minutes.contains(&minute)
     }
 
     fn apply_events(
@@ -154,7 +159,7 @@ impl Excerpt {
                     let role = self.record_ledger_keys(event, batch);
                     self.record_erased(event, role, leader_time, events.import.is_some());
                 }
-                (true, true) if self.visitors.contains(&event.visitor) => {
+                (true, true) if self.is_affected(event) => {
                     self.record_ledger_keys(event, batch);
                 }
                 (false, true) => {
@@ -178,7 +183,10 @@ impl Excerpt {
 
     /// Records the order and the user of a counted event, and returns its role.
     fn record_ledger_keys(&mut self, event: &StoredEvent, batch: &EventBatch) -> EventRole {
-        let (flags, tables) = (EventFlags(event.flags), BatchTables::from_batch(batch));
+        let (flags, tables) = (
+            EventFlags(event.flags).with_rules(self.old.state().flags),
+            BatchTables::from_batch(batch),
+        );
         let Some(fields) =
             EventFields::validate(event, event.id().hash(), flags, tables, event.time_ms)
         else {
@@ -187,12 +195,18 @@ impl Excerpt {
         if !fields.user_id.is_empty() {
             self.ledger_keys.people.insert(key_of(fields.user_id));
         }
-        if let (EventRole::Order | EventRole::Refund, Some(extras)) =
-            (fields.role(), &fields.extras)
+        if let Some(extras) = fields
+            .extras
+            .as_ref()
+            .filter(|_| !matches!(fields.role(), EventRole::Plain | EventRole::Identify))
         {
+            let other_ids = extras
+                .order
+                .as_ref()
+                .map_or(&[][..], |order| &order.other_ids);
             self.ledger_keys
                 .orders
-                .insert(key_of(extras.order_id.as_bytes()));
+                .extend(spellings(&extras.order_id, other_ids).map(|id| key_of(id.as_bytes())));
         }
         fields.role()
     }
@@ -211,14 +225,14 @@ impl Excerpt {
         is_import: bool,
     ) {
         let id = event.id().hash();
-        if matches!(role, EventRole::Plain | EventRole::Order) {
+        if role.is_counted() {
             self.erased
                 .push((event.visitor, effective_time(event, leader_time)));
         }
         if is_import {
             self.erased_ids.add_line(id, event, leader_time)
         } else {
-            self.erased_ids.add_event(id, leader_time)
+            self.erased_ids.add_event(id, event, leader_time)
         }
     }
 
@@ -237,7 +251,8 @@ impl Excerpt {
         }
         let deleted_before = base.expiry.applied.deleted_before().0;
         let is_missing = |(visitor, time_ms): &(u64, i64)| {
-            *time_ms >= deleted_before && !affected.covers(&[*visitor], *time_ms, *time_ms)
+            *time_ms >= deleted_before
+                && !affected.covers(&[*visitor, absent_id(*visitor)], *time_ms, *time_ms)
         };
         if self.erased.iter().any(is_missing) {
             return Err(PlanError::Unsupported(

@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{
     CompiledRules, ExclusionFilter, RuleSet, SiteState,
+    block::absent_id,
     state::{hot_runs::HotRuns, hour_cache::HourCache},
     zone::MINUTE_MS,
 };
@@ -99,7 +100,11 @@ impl ErasedEventSearch {
             return Err(PlanError::Unsupported("too many events are erased"));
         }
         let (mut affected, mut store) = (HotRuns::default(), HourCache::new(rows));
-        for &(time_ms, visitor) in &self.erased {
+        for (time_ms, visitor) in self
+            .erased
+            .iter()
+            .flat_map(|&(time_ms, id)| [(time_ms, id), (time_ms, absent_id(id))])
+        {
             if !affected.covers(&[visitor], time_ms, time_ms)
                 && let Some(run) = self.base.find_run(visitor, time_ms, &mut store)?
             {

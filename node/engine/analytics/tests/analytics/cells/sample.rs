@@ -118,6 +118,7 @@ impl OwnedRow {
             events: self.events,
             pageviews: self.pageviews,
             start: self.start,
+            is_visit: true,
             client: self.client,
             geo: self.geo,
             acquisition: self.acquisition,

@@ -3,8 +3,8 @@
 use proptest::prelude::*;
 use ringtail_analytics::{Dimension, ExclusionSubject, PlanError};
 use ringtail_proto::{
-    DropReason, EventExtras, EventFlags, EventItem, SiteRow, UnixMillis, Verdict, VisitorId,
-    stored::site_command::Change,
+    DropReason, EventExtras, EventFlags, EventItem, OrderDetails, OrderStatus, Presence, SiteRow,
+    UnixMillis, Verdict, VisitorId, stored::site_command::Change,
 };
 
 use super::{
@@ -89,8 +89,49 @@ fn shop_hit() -> impl Strategy<Value = Hit> {
     )
 }
 
-fn shop_hits() -> impl Strategy<Value = Vec<Hit>> {
-    prop::collection::vec(shop_hit(), 1..40).prop_map(with_unique_ids)
+fn at_level_9(hit: Hit) -> Hit {
+    Hit {
+        flags: hit.flags | EventFlags::LEVEL_9 | EventFlags::OWN_TIME,
+        ..hit
+    }
+}
+
+/// Returns a hit of level 9, which may state its presence and change its order.
+fn level_9_hit() -> impl Strategy<Value = Hit> {
+    (shop_hit(), 0..6_usize, 0..10_u8).prop_map(|(mut hit, presence, change)| {
+        // An app may also send only the user id.
+        if hit.flags & EventFlags::FOLLOWS_USER != 0 && hit.time % 2 == 0 {
+            "Safari".clone_into(&mut hit.browser);
+        }
+        hit.flags |= [Presence::Absent, Presence::Remote]
+            .get(presence)
+            .map_or(0, |it| it.flags());
+        if !hit.extras.order_id.is_empty() {
+            let mut details = OrderDetails::default();
+            match change {
+                0 => {
+                    (hit.name, details.status) =
+                        ("order_update".to_owned(), Some(OrderStatus::Cancelled))
+                }
+                1 => details.status = Some(OrderStatus::Placed),
+                2 => details.refunded_micros = Some(hit.time % 300),
+                3 => details.other_ids = vec!["#2".to_owned()],
+                4 => hit.name = "Order Shipped".to_owned(),
+                _ => {}
+            }
+            hit.extras.order = Some(Box::new(details));
+        }
+        at_level_9(hit)
+    })
+}
+
+/// Returns fewer than `end` hits of one feature level.
+fn shop_hits(end: usize) -> impl Strategy<Value = Vec<Hit>> {
+    prop_oneof![
+        prop::collection::vec(shop_hit(), 1..end),
+        prop::collection::vec(level_9_hit(), 1..end)
+    ]
+    .prop_map(with_unique_ids)
 }
 
 fn ledger_rows(site: &TestSite) -> Vec<&[u8]> {
@@ -98,18 +139,18 @@ fn ledger_rows(site: &TestSite) -> Vec<&[u8]> {
     let rows = rows.filter(|(row, _)| {
         matches!(
             row,
-            SiteRow::Sales(_) | SiteRow::Order(_) | SiteRow::Person(_)
+            SiteRow::Sales(_) | SiteRow::Order(_) | SiteRow::Person(_) | SiteRow::Visitor(_)
         )
     });
     rows.map(|(_, value)| &**value).collect()
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: ringtail_testkit::scaled(96), failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: ringtail_testkit::scaled(192), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn any_arrival_order_gives_the_same_state(
-        hits in shop_hits(),
+        hits in shop_hits(40),
         plan in prop::collection::vec(arrival(), 40),
         settings in any_settings(),
     ) {
@@ -122,7 +163,7 @@ proptest! {
 
     #[test]
     fn a_cold_site_that_crashes_replays_to_the_same_state(
-        hits in shop_hits(),
+        hits in shop_hits(40),
         plan in prop::collection::vec(arrival(), 40),
         actions in prop::collection::vec(0..3_u8, 41),
         settings in any_settings(),
@@ -147,7 +188,7 @@ proptest! {
 
     #[test]
     fn an_erasure_in_place_equals_a_replay_or_is_refused(
-        hits in prop::collection::vec(shop_hit(), 1..16).prop_map(with_unique_ids),
+        hits in shop_hits(16),
         plan in prop::collection::vec(arrival(), 16),
         settings in any_settings(),
         is_user in any::<bool>(),
@@ -214,31 +255,35 @@ fn a_late_link_joins_the_sale_to_its_visit() {
 
 #[test]
 fn a_buyer_is_erased_in_place_with_orders_and_links() {
-    let other = lasting(view(2, MONDAY, "/"));
-    let site = site_with(&[&[other][..], &buyer()].concat());
-    let rules = without(user_with_visitors("user 1", &buyer()), i64::MAX);
-    let (erased, _) = erase(&site, &rules).unwrap();
-    assert_equals_replay(&erased, &rules);
-    assert_eq!(
-        (ledger_rows(&site).len(), ledger_rows(&erased).len()),
-        (4, 0)
-    );
+    for (hits, rows) in [(buyer(), 4), (buyer().map(at_level_9), 5)] {
+        let other = lasting(view(2, MONDAY, "/"));
+        let site = site_with(&[&[other][..], &hits].concat());
+        let rules = without(user_with_visitors("user 1", &hits), i64::MAX);
+        let (erased, _) = erase(&site, &rules).unwrap();
+        assert_equals_replay(&erased, &rules);
+        assert_eq!(
+            (ledger_rows(&site).len(), ledger_rows(&erased).len()),
+            (rows, 0)
+        );
+    }
 }
 
 #[test]
 fn retention_deletes_orders_and_links() {
-    let mut site = site_with(&[&buyer()[..], &[view(2, MONDAY + 240 * HOUR, "/")]].concat());
-    let before = UnixMillis(MONDAY + 120 * HOUR);
-    while let Some(expiry) = site
-        .state()
-        .view()
-        .next_expiry(before, &[1; 32], &site.rows)
-        .unwrap()
-    {
-        site.command(Change::Expiry(expiry));
-        site.checkpoint();
+    for hits in [buyer(), buyer().map(at_level_9)] {
+        let mut site = site_with(&[&hits[..], &[view(2, MONDAY + 240 * HOUR, "/")]].concat());
+        let before = UnixMillis(MONDAY + 120 * HOUR);
+        while let Some(expiry) = site
+            .state()
+            .view()
+            .next_expiry(before, &[1; 32], &site.rows)
+            .unwrap()
+        {
+            site.command(Change::Expiry(expiry));
+            site.checkpoint();
+        }
+        assert!(ledger_rows(&site).is_empty());
     }
-    assert!(ledger_rows(&site).is_empty());
 }
 
 #[test]
@@ -296,4 +341,46 @@ fn a_late_link_joins_visits_along_the_whole_run() {
         lasting(custom(1, MONDAY + 21 * HOUR, "identify")).with_user_id("user 1"),
     ]);
     assert_eq!(site.total(|cell| cell.visits), 2);
+}
+
+#[test]
+fn rows_of_level_9_match_the_golden_file() {
+    let mut renewal = without_device(sale(0, MONDAY + 2 * MINUTE, "renewal", "#1002"), 1);
+    renewal.flags |= Presence::Absent.flags();
+    renewal.extras.order.get_or_insert_default().coupon = "SPRING".to_owned();
+    let site = site_with(&Vec::from_iter(
+        buyer().into_iter().chain([renewal]).map(at_level_9),
+    ));
+    assert_eq!(
+        (
+            site.total(|cell| cell.visits),
+            site.total(|cell| cell.events)
+        ),
+        (1, 3)
+    );
+    golden::check(
+        "level_9_rows.bin",
+        &Vec::from_iter(site.rows.values().flatten().copied()),
+    );
+}
+
+#[test]
+fn a_queued_event_counts_once_for_30_days() {
+    let mut site = TestSite::with_settings(settings(30));
+    let hits = [at_level_9(lasting(view(1, MONDAY, "/")))];
+    let verdicts = [5, 6, 29, 31].map(|days| {
+        let verdict = site.apply_at(MONDAY + days * 24 * HOUR, &hits)[0];
+        site.checkpoint();
+        site.restart();
+        verdict
+    });
+    assert_eq!(
+        verdicts[1..],
+        [
+            Verdict::Duplicate,
+            Verdict::Duplicate,
+            Verdict::Dropped(DropReason::TooLate)
+        ]
+    );
+    assert_eq!(site.total(|cell| cell.events), 1);
 }

@@ -63,6 +63,7 @@ fn full() -> RuleSet {
             keeps_source: None,
         },
         is_of_level_5: false,
+        is_of_level_9: false,
         exclusions: vec![
             Exclusion {
                 subject: ExclusionSubject::visitor(VisitorId(17)),
@@ -101,8 +102,8 @@ fn invalid_bytes_are_rejected() {
         RuleSet::decode(&longer),
         Err(RuleSetError::Malformed { .. })
     ));
-    let newer = RuleSet::decode(&[&[4], &bytes[1..]].concat()).unwrap_err();
-    assert_eq!(newer, RuleSetError::Newer { found: 4, known: 3 });
+    let newer = RuleSet::decode(&[&[5], &bytes[1..]].concat()).unwrap_err();
+    assert_eq!(newer, RuleSetError::Newer { found: 5, known: 4 });
     assert!(CompiledRules::decode(&bytes).unwrap().is_some());
     assert!(
         CompiledRules::decode(&[]).unwrap().is_none(),

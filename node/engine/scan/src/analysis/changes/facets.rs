@@ -1,7 +1,7 @@
 //! The segments that can explain a change.
 //!
-//! A visit has one label for each of four profiles. Every segment is a set of labels of one profile, so a pass over the
-//! visits updates four sums instead of one for each facet.
+//! A visit has one label for each of five profiles. Every segment is a set of labels of one profile, so a pass over the
+//! visits updates five sums instead of one for each facet.
 
 use std::collections::BTreeMap;
 
@@ -15,17 +15,19 @@ use crate::{
     Field, Filter, goals::GoalMatcher, groups::Groups, refs::EventRef, value_cache::ValueCache,
 };
 
-/// The dimensions of each profile. They are stored in one dictionary entry.
-const PROFILES: [&[Dimension]; 4] = [
+/// The dimensions of each profile. Except in the last, they are stored in one dictionary entry.
+const PROFILES: [&[Dimension]; PROFILE_COUNT] = [
     &[Source, Channel, UtmCampaign],
     &[Os, Device, Browser, BrowserVersion],
     &[Country],
     &[EntryPage],
+    &[Source, Os, Device, Country],
 ];
+pub(super) const PROFILE_COUNT: usize = 5;
 
 /// The dimensions that define segments, each with a factor on its score. The factors make the more useful name win if two
 /// segments have nearly the same visits, as "iPhone" and "Safari 18" can.
-pub(super) const FACETS: [(&[Dimension], f64); 11] = [
+pub(super) const FACETS: [(&[Dimension], f64); 15] = [
     (&[Source], 1.2),
     (&[Source, Channel], 1.15),
     (&[Channel], 1.0),
@@ -37,6 +39,10 @@ pub(super) const FACETS: [(&[Dimension], f64); 11] = [
     (&[BrowserVersion], 0.9),
     (&[Country], 1.02),
     (&[EntryPage], 1.01),
+    (&[Device, Country], 0.85),
+    (&[Os, Country], 0.8),
+    (&[Source, Device], 0.85),
+    (&[Source, Country], 0.85),
 ];
 
 /// The index of a profile and its values. A value is `None` if it was folded into the remainder.
@@ -46,6 +52,8 @@ pub(super) type Profile = (usize, Vec<Option<Text>>);
 pub(super) struct Segment {
     pub(super) values: Vec<(Dimension, Text)>,
     pub(super) preference: f64,
+    /// The index into [`FACETS`].
+    pub(super) facet: usize,
     /// The labels of the profiles that have the values.
     pub(super) labels: Vec<usize>,
 }
@@ -55,9 +63,15 @@ pub(super) fn segments(profiles: &[Profile]) -> Vec<Segment> {
     let mut ordered: Vec<_> = profiles.iter().zip(0..).collect();
     ordered.sort_unstable();
     let mut segments = Vec::new();
-    for (dimensions, preference) in FACETS {
+    for (facet, (dimensions, preference)) in FACETS.into_iter().enumerate() {
+        let own_profile = PROFILES
+            .iter()
+            .position(|profile| dimensions.iter().all(|it| profile.contains(it)));
         let mut members: BTreeMap<Vec<Text>, Vec<usize>> = BTreeMap::new();
-        for ((profile, values), label) in &ordered {
+        for ((profile, values), label) in ordered
+            .iter()
+            .filter(|((profile, _), _)| Some(*profile) == own_profile)
+        {
             let value_of = |dimension: &Dimension| {
                 let value = values
                     .get(
@@ -77,6 +91,7 @@ pub(super) fn segments(profiles: &[Profile]) -> Vec<Segment> {
         segments.extend(members.into_iter().map(|(values, labels)| Segment {
             values: dimensions.iter().copied().zip(values).collect(),
             preference,
+            facet,
             labels,
         }));
     }
@@ -95,7 +110,7 @@ pub(super) struct ProfileLabeler {
 
 impl ProfileLabeler {
     /// Creates a labeler for each profile.
-    pub(super) fn all(window: &mut Window<'_>) -> [Self; 4] {
+    pub(super) fn all(window: &mut Window<'_>) -> [Self; PROFILE_COUNT] {
         std::array::from_fn(|index| {
             let dimensions = PROFILES.get(index).copied().unwrap_or_default();
             let fields: Vec<_> = dimensions.iter().copied().map(Field::Dimension).collect();
@@ -117,20 +132,21 @@ impl ProfileLabeler {
     pub(super) fn label(&mut self, visit: &Visit<'_, '_>, labels: &Labels<'_, Profile>) -> u32 {
         let event = EventRef::placeholder(None);
         let field = self.fields.first().expect("every profile has a dimension");
+        let mut find = || {
+            let groups =
+                self.groups
+                    .for_event(&visit.attributes, &event, &mut self.goals, visit.blocks());
+            let group = groups.first().copied().unwrap_or_default();
+            labels.translate(&mut self.known, group, || {
+                (self.index, self.groups.values(group))
+            })
+        };
+        if self.index == PROFILE_COUNT - 1 {
+            return find();
+        }
         self.cache.get_or_insert_with(
             field.value_ref(&visit.attributes, &event, visit.blocks()),
-            || {
-                let groups = self.groups.for_event(
-                    &visit.attributes,
-                    &event,
-                    &mut self.goals,
-                    visit.blocks(),
-                );
-                let group = groups.first().copied().unwrap_or_default();
-                labels.translate(&mut self.known, group, || {
-                    (self.index, self.groups.values(group))
-                })
-            },
+            find,
         )
     }
 }

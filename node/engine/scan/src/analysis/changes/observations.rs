@@ -13,14 +13,14 @@ use super::{
         metric::{Contribution, MetricPeriod, MetricReader, MetricShape},
     },
     ChangeQuery, PeriodFigures,
-    facets::{Profile, ProfileLabeler, Segment, segments},
+    facets::{PROFILE_COUNT, Profile, ProfileLabeler, Segment, segments},
 };
 use crate::ScanError;
 
 /// One visit.
 #[derive(Clone, Copy)]
 pub(super) struct Observation {
-    pub(super) labels: [u32; 4],
+    pub(super) labels: [u32; PROFILE_COUNT],
     pub(super) value: f64,
     /// The metric's denominator, or `visitors` if it has none.
     pub(super) base: f32,
@@ -38,10 +38,13 @@ pub(super) struct Observations {
     pub(super) label_count: usize,
     pub(super) segments: Vec<Segment>,
     pub(super) currency: Option<CurrencyCode>,
+    pub(super) other_currencies: Vec<CurrencyCode>,
+    /// The visits of the periods of the history.
+    pub(super) history: Vec<Vec<Vec<Observation>>>,
 }
 
 struct ObservedVisit {
-    labels: [u32; 4],
+    labels: [u32; PROFILE_COUNT],
     is_in_population: bool,
     contributions: SmallVec<[Contribution; 1]>,
 }
@@ -61,19 +64,39 @@ impl Observations {
         let visits: Vec<_> = periods
             .map(|period| read_period(analyzer, query, period, &labels))
             .collect::<Result<_, _>>()?;
-        let currency = query.currency.or_else(|| most_common_currency(&visits));
-        let mut periods = Vec::new();
-        for windows in visits {
-            let observe = |all: &mut Vec<Observation>, visits: &[&VisitRecord<ObservedVisit>]| {
+        let counts = count_currencies(&visits);
+        let reporting = analyzer
+            .source
+            .currency
+            .map(|it| it.code)
+            .filter(|code| counts.contains_key(code));
+        let most_common = counts
+            .iter()
+            .max_by_key(|(_, count)| **count)
+            .map(|(code, _)| *code);
+        let currency = query.currency.or(reporting).or(most_common);
+        let observe = |windows: Vec<WindowRecords<ObservedVisit>>| {
+            analyzer.fold_people(&windows, |all, visits| {
                 add_visitor(all, visits, query.metric.shape, currency)
-            };
-            periods.push(analyzer.fold_people(&windows, observe)?);
-        }
+            })
+        };
+        let mut periods: Vec<_> = visits.into_iter().map(observe).collect::<Result<_, _>>()?;
+        let history = query
+            .history
+            .periods
+            .iter()
+            .map(|period| observe(read_period(analyzer, query, period, &labels)?))
+            .collect::<Result<_, _>>()?;
         let (after, profiles) = (periods.pop().unwrap_or_default(), labels.into_list());
         Ok(Self {
             periods: [periods.into_iter().flatten().collect(), after],
             label_count: profiles.len(),
             segments: segments(&profiles),
+            history,
+            other_currencies: counts
+                .into_keys()
+                .filter(|code| query.currency.is_none() && Some(*code) != currency)
+                .collect(),
             currency,
         })
     }
@@ -156,7 +179,7 @@ fn read_period(
             let is_in_population = reader.read(visit)?
                 || population
                     .as_mut()
-                    .is_some_and(|fold| fold.count_alone(visit.segments).cell.events > 0);
+                    .is_some_and(|fold| fold.count_alone(visit.segments).visitors > 0);
             if is_in_population || !reader.contributions.is_empty() {
                 let record = ObservedVisit {
                     labels: profiles
@@ -178,7 +201,7 @@ fn read_period(
     })
 }
 
-fn most_common_currency(periods: &[Vec<WindowRecords<ObservedVisit>>]) -> Option<CurrencyCode> {
+fn count_currencies(periods: &[Vec<WindowRecords<ObservedVisit>>]) -> BTreeMap<CurrencyCode, u64> {
     let mut counts: BTreeMap<CurrencyCode, u64> = BTreeMap::new();
     let visits = periods.iter().flatten().flat_map(WindowRecords::iter);
     // Either all contributions of a metric have a currency, or none has.
@@ -189,9 +212,6 @@ fn most_common_currency(periods: &[Vec<WindowRecords<ObservedVisit>>]) -> Option
         *counts.entry(currency).or_default() += 1;
     }
     counts
-        .into_iter()
-        .max_by_key(|(_, count)| *count)
-        .map(|(currency, _)| currency)
 }
 
 fn add_visitor(
@@ -226,7 +246,7 @@ fn add_visitor(
             MetricShape::Sum => (value, visitors),
             MetricShape::Mean => (value, base),
             MetricShape::Visitors | MetricShape::People => {
-                (value / contributing.max(1.0), visitors)
+                (value.min(1.0) / contributing.max(1.0), visitors)
             }
             MetricShape::VisitorShare => (100.0 * value / contributing.max(1.0), visitors),
         };

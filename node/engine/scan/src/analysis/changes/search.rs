@@ -1,11 +1,17 @@
 //! The greedy search for the causes of a change.
 
+use ringtail_analytics::Dimension;
+
 use super::{
     super::{analyzer::Analyzer, metric::MetricShape},
     ChangeQuery,
     facets::{FACETS, Segment},
-    observations::{Observations, by_visitor},
-    statistics::{Moments, Quantity, Weight, chance_of, common_growth_deviance, deviance, growth},
+    observations::{Observation, Observations, by_visitor},
+    statistics::{
+        Moments, Quantity, Sample, Weight, chance_of, common_growth_deviance, deviance, growth,
+        log_excess,
+    },
+    variation::Variation,
 };
 use crate::ScanError;
 
@@ -24,6 +30,9 @@ const DRASTIC_EXCESS: f64 = 3.0;
 /// After a first finding the periods are known to differ. A drastic change that explains more of the difference may then be
 /// this many times as likely by chance.
 const FURTHER_CAUSE_LENIENCY: f64 = 10.0;
+/// Two changes of volume cancel each other if at most this fraction of the larger one remains. A finding is also
+/// cancelled if the whole difference is at most this fraction of it.
+const CANCELLED_SHARE_MAX: f64 = 0.25;
 /// The maximum number of findings about volume, and about rates.
 const ROUNDS_MAX: usize = 4;
 
@@ -46,7 +55,8 @@ pub(super) struct Outcome<'a> {
 }
 
 /// The weighted sums of one period.
-struct PeriodSums {
+#[derive(Clone)]
+pub(super) struct PeriodSums {
     /// The weight of all visits, which turns a sum of periods into their mean.
     weight: Weight,
     /// The further weight of the visits with each label.
@@ -61,6 +71,7 @@ pub(super) struct Search<'a> {
     is_ratio: bool,
     length_ratio: f64,
     periods: [PeriodSums; 2],
+    variation: Variation,
     /// The smallest effect that is worth naming.
     effect_min: f64,
     findings: Vec<Finding<'a>>,
@@ -72,6 +83,12 @@ impl<'a> Search<'a> {
         query: &ChangeQuery<'_>,
         observations: &'a Observations,
     ) -> Result<Self, ScanError> {
+        let history = analyzer.map(&observations.history, |visits| {
+            PeriodSums::new(1, observations.label_count).summed(analyzer, visits)
+        })?;
+        let comparisons = query.history.pairs.iter().filter_map(|[before, after]| {
+            Some([history.get(*before)?.clone(), history.get(*after)?.clone()])
+        });
         let mut search = Self {
             analyzer,
             observations,
@@ -80,15 +97,9 @@ impl<'a> Search<'a> {
                 MetricShape::Mean | MetricShape::VisitorShare
             ),
             length_ratio: query.length_ratio,
-            periods: [query.before.len(), 1].map(|periods| PeriodSums {
-                weight: Weight {
-                    volume: (periods as f64).recip(),
-                    rate: 1.0,
-                },
-                weights: vec![Weight::ONE; observations.label_count],
-                by_label: Vec::new(),
-                total: Moments::default(),
-            }),
+            periods: [query.before.len(), 1]
+                .map(|periods| PeriodSums::new(periods, observations.label_count)),
+            variation: Variation::new(comparisons.collect(), &observations.segments),
             effect_min: 0.0,
             findings: Vec::new(),
         };
@@ -105,8 +116,9 @@ impl<'a> Search<'a> {
             .iter()
             .map(|total| total.metric_variance(self.is_ratio))
             .sum();
+        let difference = self.difference(self.totals());
         let is_significant =
-            self.difference(self.totals()).powi(2) > SINGLE_TEST_DEVIANCE * variance;
+            difference.powi(2) > SINGLE_TEST_DEVIANCE * variance.max(self.ordinary_variance());
         self.remove_causes(&[Quantity::Visitors])?;
         let mut volume_effect = self
             .findings
@@ -126,11 +138,38 @@ impl<'a> Search<'a> {
         let effect_min = self.effect_min;
         self.findings
             .retain(|finding| finding.is_reliable && finding.effect.abs() > effect_min);
+        let moved = Vec::from_iter(
+            self.findings
+                .iter()
+                .filter(|it| it.is_volume)
+                .map(|it| it.effect),
+        );
+        self.findings.retain(|finding| {
+            let cancels = |other: &f64| {
+                (finding.effect + other).abs()
+                    <= CANCELLED_SHARE_MAX * finding.effect.abs().max(other.abs())
+            };
+            difference.abs() > CANCELLED_SHARE_MAX * finding.effect.abs()
+                && !(finding.is_volume && moved.iter().any(cancels))
+        });
         Ok(Outcome {
             findings: self.findings,
             is_significant,
             volume_effect,
         })
+    }
+
+    /// Returns the mean squared difference of the metric in the earlier comparisons, without the largest one, which may be an
+    /// incident.
+    fn ordinary_variance(&self) -> f64 {
+        let differences = self.variation.comparisons().iter().map(|periods| {
+            self.difference(periods.each_ref().map(|it| it.total))
+                .powi(2)
+        });
+        let mut squares = Vec::from_iter(differences.filter(|it| it.is_finite()));
+        squares.sort_by(f64::total_cmp);
+        squares.pop();
+        squares.iter().sum::<f64>() / squares.len().max(1) as f64
     }
 
     /// Repeatedly finds the best segment and reweights it.
@@ -161,6 +200,10 @@ impl<'a> Search<'a> {
     /// Returns a finding if a quantity changed much and significantly more in a segment than in the rest.
     fn test(&self, segment: &'a Segment, quantity: Quantity) -> Option<Finding<'a>> {
         let is_volume = quantity == Quantity::Visitors;
+        // An update moves the same people from one version to the next.
+        if is_volume && matches!(segment.values.as_slice(), [(Dimension::BrowserVersion, _)]) {
+            return None;
+        }
         if self
             .findings
             .iter()
@@ -169,23 +212,9 @@ impl<'a> Search<'a> {
             return None;
         }
         let [all_before, all_after] = self.totals();
-        let [before, after] = self.periods.each_ref().map(|period| {
-            let labels = segment
-                .labels
-                .iter()
-                .filter_map(|label| period.by_label.get(*label));
-            labels.fold(Moments::default(), |sum, moments| sum + *moments)
-        });
+        let [before, after] = self.periods.each_ref().map(|period| period.of(segment));
         let (rest_before, rest_after) = (all_before - before, all_after - after);
-        let own = [
-            before.sample(quantity, &all_before),
-            after.sample(quantity, &all_after),
-        ];
-        let rest = [
-            rest_before.rest_sample(quantity, &all_before),
-            rest_after.rest_sample(quantity, &all_after),
-        ];
-
+        let [own, rest] = samples(&self.periods, segment, quantity);
         // If a segment differs from the rest, the rest also differs from it. The cause is the one that moved more.
         let movement = |pair| {
             (growth(pair) / if is_volume { self.length_ratio } else { 1.0 })
@@ -228,10 +257,13 @@ impl<'a> Search<'a> {
 
         // Traffic and rates drift for all segments together, so the evidence is the contrast with the rest. Drift cannot
         // explain a drastic change of a rate, so there the segment's own change counts too, which needs less data.
-        let contrast = common_growth_deviance([own, rest]);
+        let fit = common_growth_deviance([own, rest]);
+        let drift = self.variation.of(segment, quantity) / log_excess([own, rest]).0.powi(2);
+        let beyond_drift = |deviance: f64| deviance / (1.0 + deviance * drift.max(0.0));
+        let contrast = beyond_drift(fit);
         let is_drastic = !is_volume && excess.max(excess.recip()) >= DRASTIC_EXCESS;
         let evidence = if is_drastic {
-            contrast.max(deviance(own, 1.0))
+            contrast.max(beyond_drift(deviance(own, 1.0)))
         } else {
             contrast
         };
@@ -255,7 +287,7 @@ impl<'a> Search<'a> {
             is_reliable: !is_volume
                 || !self.is_ratio
                 || deviance(rates, 1.0) > SINGLE_TEST_DEVIANCE,
-            score: contrast * segment.preference,
+            score: fit * segment.preference,
             weights,
         })
     }
@@ -283,35 +315,82 @@ impl<'a> Search<'a> {
             .iter()
             .zip(&self.observations.periods)
             .collect();
-        let sums = self.analyzer.map(&periods, |(period, parts)| {
-            let (mut by_label, mut total) = (
-                vec![Moments::default(); period.weights.len()],
-                Moments::default(),
-            );
-            for part in *parts {
-                self.analyzer.check()?;
-                for visits in by_visitor(part) {
-                    for (visit, moments) in visits.iter().zip(Moments::of_visitor(visits)) {
-                        let weights = visit
-                            .labels
-                            .iter()
-                            .filter_map(|label| period.weights.get(*label as usize));
-                        let moments =
-                            moments.weighted(weights.copied().fold(period.weight, Weight::times));
-                        total = total + moments;
-                        for label in visit.labels {
-                            if let Some(sum) = by_label.get_mut(label as usize) {
-                                *sum = *sum + moments;
-                            }
+        let sums = self.analyzer.map(&periods, |(period, visits)| {
+            PeriodSums::clone(period).summed(self.analyzer, visits)
+        })?;
+        for (period, sums) in self.periods.iter_mut().zip(sums) {
+            *period = sums;
+        }
+        Ok(())
+    }
+}
+
+impl PeriodSums {
+    /// Creates empty sums for the mean of some periods.
+    fn new(periods: usize, labels: usize) -> Self {
+        Self {
+            weight: Weight {
+                volume: (periods as f64).recip(),
+                rate: 1.0,
+            },
+            weights: vec![Weight::ONE; labels],
+            by_label: Vec::new(),
+            total: Moments::default(),
+        }
+    }
+
+    /// Returns the sums of some visits under the same weights.
+    fn summed(
+        mut self,
+        analyzer: &Analyzer<'_>,
+        parts: &[Vec<Observation>],
+    ) -> Result<Self, ScanError> {
+        (self.by_label, self.total) = (
+            vec![Moments::default(); self.weights.len()],
+            Moments::default(),
+        );
+        for part in parts {
+            analyzer.check()?;
+            for visits in by_visitor(part) {
+                for (visit, moments) in visits.iter().zip(Moments::of_visitor(visits)) {
+                    let weights = visit
+                        .labels
+                        .iter()
+                        .filter_map(|label| self.weights.get(*label as usize));
+                    let moments =
+                        moments.weighted(weights.copied().fold(self.weight, Weight::times));
+                    self.total = self.total + moments;
+                    for label in visit.labels {
+                        if let Some(sum) = self.by_label.get_mut(label as usize) {
+                            *sum = *sum + moments;
                         }
                     }
                 }
             }
-            Ok((by_label, total))
-        })?;
-        for (period, sums) in self.periods.iter_mut().zip(sums) {
-            (period.by_label, period.total) = sums;
         }
-        Ok(())
+        Ok(self)
     }
+
+    fn of(&self, segment: &Segment) -> Moments {
+        let labels = segment
+            .labels
+            .iter()
+            .filter_map(|label| self.by_label.get(*label));
+        labels.fold(Moments::default(), |sum, moments| sum + *moments)
+    }
+}
+
+/// Returns a quantity in two periods, for a segment and for all other visits.
+pub(super) fn samples(
+    periods: &[PeriodSums; 2],
+    segment: &Segment,
+    quantity: Quantity,
+) -> [[Sample; 2]; 2] {
+    let sums = periods
+        .each_ref()
+        .map(|period| (period.of(segment), period.total));
+    [
+        sums.map(|(own, all)| own.sample(quantity, &all)),
+        sums.map(|(own, all)| (all - own).rest_sample(quantity, &all)),
+    ]
 }

@@ -205,6 +205,22 @@ pub(super) fn growth([before, after]: [Sample; 2]) -> f64 {
     (after.count / after.exposure) / (before.count / before.exposure)
 }
 
+/// Returns the logarithm of a segment's growth relative to that of the rest, and the variance that sampling gives it.
+/// Half a count is added to each sample, so that both are finite for a segment that appears or vanishes.
+pub(super) fn log_excess(
+    [[own_before, own_after], [rest_before, rest_after]]: [[Sample; 2]; 2],
+) -> (f64, f64) {
+    let log_rate = |it: Sample| ((it.count + 0.5) / it.exposure).ln();
+    let variance = [own_before, own_after, rest_before, rest_after]
+        .iter()
+        .map(|it| (it.count + 0.5).recip())
+        .sum();
+    (
+        log_rate(own_after) - log_rate(own_before) - log_rate(rest_after) + log_rate(rest_before),
+        variance,
+    )
+}
+
 /// Returns the deviance of the hypothesis that the rate grew by a factor.
 pub(super) fn deviance([before, after]: [Sample; 2], factor: f64) -> f64 {
     let rate = (before.count + after.count) / (before.exposure + factor * after.exposure);

@@ -45,8 +45,9 @@ pub(super) fn read_window(
         .map(|_| FunnelRecords::with_capacity(segments / BINS))
         .collect();
     let (mut events, mut masks, mut chunks) = (Vec::new(), StepMasks::default(), Vec::new());
+    let period = query.period.start..i64::MAX;
     window.for_each_visit(|visit| {
-        if let Some(stored) = matcher.match_stored(visit, &query.period, &mut masks) {
+        if let Some(stored) = matcher.match_stored(visit, &period, &mut masks) {
             recorder.record(
                 visit,
                 std::slice::from_mut(&mut masks),
@@ -54,7 +55,7 @@ pub(super) fn read_window(
                 |index| stored.get(index),
             );
         } else {
-            visit.list_events(&query.period, &mut events)?;
+            visit.list_events(&period, &mut events)?;
             matcher.match_listed(visit, &events, &mut chunks);
             recorder.record(visit, &mut chunks, events.len(), |index| {
                 events.get(index).copied()
@@ -99,6 +100,7 @@ impl Recorder<'_> {
         }
         let records = &mut self.records;
         let is_unconstrained = !query.is_consecutive
+            && visit.end_ms() < query.period.end
             && query
                 .within_ms
                 .is_none_or(|within_ms| visit.end_ms() - visit.key.start_ms <= within_ms);

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use ringtail_analytics::block::{ENGAGEMENT, EventColumn, PAGEVIEW, PackedColumn};
+use ringtail_analytics::block::{ENGAGEMENT, EventColumn, PAGEVIEW, PASSIVE, PackedColumn};
 
 use super::{
     super::{
@@ -222,6 +222,7 @@ impl StoredEvents<'_> {
             block: self.segment.block_index,
             position: self.segment.segment.events.0 + index as u32,
             is_pageview: kind == PAGEVIEW,
+            is_passive: kind == PASSIVE,
         })
     }
 }

@@ -76,7 +76,7 @@ fn read(shared: &Query<'_>, line: &Query<'_>, number: usize, emit: Emit<'_>) {
         ..SdkEvent::default()
     };
     let (mut name, mut stamp, mut items) = (Value::Absent, [""; 3], Vec::new());
-    let mut path = "";
+    let (mut path, mut consent_state, mut updates_consent) = ("", "", false);
     for (key, value) in shared.iter().chain(line.iter()) {
         match key {
             "en" => name = value,
@@ -96,7 +96,8 @@ fn read(shared: &Query<'_>, line: &Query<'_>, number: usize, emit: Emit<'_>) {
             "cn" => event.campaign[2] = value,
             "cc" => event.campaign[3] = value,
             "ck" => event.campaign[4] = value,
-            "gcs" => event.consent = analytics_consent(value.raw()),
+            "gcs" => consent_state = value.raw(),
+            "gcu" => updates_consent = value.flag() == Some(true),
             "_p" => stamp[0] = value.raw(),
             "_s" => stamp[1] = value.raw(),
             "tfd" => stamp[2] = value.raw(),
@@ -119,7 +120,29 @@ fn read(shared: &Query<'_>, line: &Query<'_>, number: usize, emit: Emit<'_>) {
         format!("{number}&{}", parts.join("&"))
     });
     event.id = id.as_deref().unwrap_or_default().into();
-    event.kind = kind(name, &event);
+    event.kind = kind(name, &mut event);
+    event.consent = analytics_consent(consent_state);
+    // After a change of consent, the tag repeats the view with which the page loaded, so both get the same id. If only
+    // analytics was accepted, it sends an engagement instead.
+    let [page, hit_number, _] = stamp;
+    let load_id = (id.is_some() && (updates_consent || hit_number == "1"))
+        .then(|| format!("{page}&{}", event.url.raw()));
+    match load_id.as_deref().map(Value::from) {
+        Some(id)
+            if matches!(event.kind, EventKind::PageView) && (number == 1 || updates_consent) =>
+        {
+            event.id = id
+        }
+        Some(id)
+            if updates_consent && consent_state == "G101" && name.raw() == "user_engagement" =>
+        {
+            emit(SdkEvent {
+                id,
+                ..event.with_kind(EventKind::PageView)
+            })
+        }
+        _ => {}
+    }
     // Any event carries the engaged time since the previous one. That of a page view belongs to the previous page.
     let is_named = matches!(event.kind, EventKind::Action(_) | EventKind::Passive(_));
     let engagement =

@@ -121,6 +121,6 @@ pub(super) fn read<'a>(person: &SdkEvent<'a>, json: Value<'a>) -> SdkEvent<'a> {
         };
         set_parameter(&mut event, key, value);
     }
-    event.kind = kind(name, &event);
+    event.kind = kind(name, &mut event);
     event.checked(json)
 }

@@ -1,7 +1,7 @@
 //! `/debug/mp/collect`: lists the problems of a Measurement Protocol request, and stores nothing.
 
 use actix_web::{HttpRequest, HttpResponse, http::StatusCode};
-use ringtail_proto::{EVENT_AGE_HOURS_MAX, Vendor};
+use ringtail_proto::{QUEUED_DAYS_MAX, Vendor, is_placeholder_id};
 use serde::Serialize;
 use serde_json::json;
 
@@ -142,13 +142,22 @@ impl ValidationMessages {
             self.add(path, format!("{field}: {message}"), "VALUE_INVALID");
         } else if hit
             .time
-            .is_some_and(|time| sender.receipt.0 - time.0 > EVENT_AGE_HOURS_MAX * 3_600_000)
+            .is_some_and(|time| sender.receipt.0 - time.0 > QUEUED_DAYS_MAX * 86_400_000)
         {
             self.add(
                 path,
-                format!("time: is more than {EVENT_AGE_HOURS_MAX} hours ago"),
+                format!("time: is more than {QUEUED_DAYS_MAX} days ago"),
                 "VALUE_OUT_OF_BOUNDS",
             );
+        }
+        if reason.is_ok()
+            && hit
+                .order_id()
+                .is_some_and(|id| is_placeholder_id(id.as_bytes()))
+        {
+            let description =
+                "transaction_id: is a placeholder, so copies of the order cannot be recognized";
+            self.add(path, description, "VALUE_INVALID");
         }
         if !hit.ignored_fields.is_empty() {
             let description = format!(

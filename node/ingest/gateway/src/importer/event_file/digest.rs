@@ -1,13 +1,18 @@
 //! Hashes of events, which show whether two files have equal content.
 
-use ringtail_proto::{Event, EventFlags};
+use ringtail_proto::{Event, EventExtras, EventFlags, Text};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Hashes an event. It omits seconds, which spreadsheets drop, and visitor ids whose key expires.
 pub(super) fn event_digest(event: &Event) -> u64 {
     let is_lasting = event.flags.0 & EventFlags::LASTING_VISITOR != 0;
+    let statement = without_edition(event);
     let numbers = [
-        event.id.0 as u64,
+        if statement.is_some() {
+            0
+        } else {
+            event.id.0 as u64
+        },
         if is_lasting { event.visitor.0 } else { 0 },
         event
             .time
@@ -56,6 +61,22 @@ pub(super) fn event_digest(event: &Event) -> u64 {
         &acquisition.utm_term,
     ];
     let seed = xxh3_64(numbers.map(u64::to_le_bytes).as_flattened());
-    let texts = texts.into_iter().chain(&event.user_id).chain(&event.extras);
+    let texts = texts
+        .into_iter()
+        .chain(&event.user_id)
+        .chain(statement.as_ref().or(event.extras.as_ref()));
     texts.fold(seed, |seed, text| xxh3_64_with_seed(text.as_bytes(), seed))
+}
+
+/// Returns the extras of an order from a table without the fields that, like its id, change when the file is saved again.
+fn without_edition(event: &Event) -> Option<Text> {
+    let json = event
+        .extras
+        .as_ref()
+        .filter(|json| json.contains(r#""document":"#))?;
+    let mut extras = EventExtras::decode(json.as_bytes())?;
+    let order = extras.order.as_mut()?;
+    (order.document, order.other_ids, order.updated_ms) = Default::default();
+    order.refunded_ms = order.refunded_ms.map(|ms| ms.div_euclid(60_000));
+    extras.encode()
 }

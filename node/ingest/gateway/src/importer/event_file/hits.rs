@@ -82,6 +82,7 @@ pub(super) fn from_event<'a>(event: &'a FileEvent<'_>, domain: &'a str) -> Resul
         revenue: event.revenue,
         extras: (event.extras != EventExtras::default()).then(|| Box::new(event.extras.clone())),
         is_interactive: !event.is_passive,
+        presence: event.presence,
         is_trusted: true,
         is_batched: true,
         has_page: !event.url.is_empty(),

@@ -267,6 +267,7 @@ async fn collect(
 
 fn import(harness: &TestGateway, file: &str) -> Option<Event> {
     let options = FileOptions {
+        has_order_records: true,
         zone: TimeZone::UTC,
         notation: Notation::default(),
         currency: None,
@@ -342,7 +343,7 @@ async fn an_item_means_the_same_in_every_input() {
         [{"item_id": "7", "item_name": "Wok", "item_category": "Pans", "item_variant": "XL"}, ["7", "Wok", "Pans", "XL", null, 1]],
         [{"sku": "S", "product_id": "P", "unitPrice": 2, "quantity": "3"}, ["P", "", "", "", 2_000_000, 3]],
         [{"id": "7", "brand": [], "price": null, "quantity": 2.0}, ["7", "", "", "", null, 2]],
-        [{"id": "7", "quantity": 1.5}, null],
+        [{"id": "7", "quantity": 1.5}, ["7", "", "", "", null, 1]],
         [{"id": "7", "quantity": -1}, null],
         [{"id": "7", "quantity": "many"}, null],
         [{"price": 1}, null],

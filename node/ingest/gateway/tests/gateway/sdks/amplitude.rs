@@ -34,9 +34,9 @@ async fn events_and_sales_are_read_on_both_paths() {
             [
                 "pageview / visitor=a from=radio",
                 "identify visitor=a user=u",
-                "purchase visitor=a 59.7 EUR order=7/M [M|||3x19.9] order_id:7",
-                "purchase visitor=a 0.3 EUR order=7/P [P|||3x0.1] order_id:7",
-                "refund visitor=a 0.3 EUR order=7/P [P|||3x-0.1] order_id:7",
+                "purchase visitor=a 59.7 EUR order=7 [M|||3x19.9]",
+                "purchase visitor=a 0.3 EUR order=7 [P|||3x0.1]",
+                "refund visitor=a 0.3 EUR order=7 [P|||3x-0.1]",
                 "Upgraded visitor=a 5 USD price:7",
                 "add_to_cart visitor=a [M|||1x7]",
             ]
@@ -125,14 +125,19 @@ async fn equal_lines_of_an_order_all_count() {
         sale("y", "$price"),
         sale("z", "$revenue")
     ]));
+    let sent = TestGateway::new().exchange(post("/2/httpapi", body)).await;
+    let is_line = |position| {
+        let extras = sent.event(position).extras.as_deref().unwrap();
+        let order = EventExtras::decode(extras.as_bytes()).unwrap().order;
+        order.is_some_and(|order| order.is_line_amount)
+    };
+    assert_eq!([0, 1, 2].map(is_line), [true, true, false]);
+    assert_ne!(sent.ids()[0], sent.ids()[1]);
     assert_eq!(
-        TestGateway::new()
-            .exchange(post("/2/httpapi", body))
-            .await
-            .lines(),
+        sent.lines(),
         [
-            "purchase visitor=a 2 USD order=7/x order_id:7",
-            "purchase visitor=a 2 USD order=7/y order_id:7",
+            "purchase visitor=a 2 USD order=7",
+            "purchase visitor=a 2 USD order=7",
             "purchase visitor=a 2 USD order=7",
         ]
     );

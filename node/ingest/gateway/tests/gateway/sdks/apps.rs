@@ -81,3 +81,47 @@ async fn the_settings_of_segment_do_not_replace_the_host_of_an_app() {
         json!({"apiKey": "KEY"})
     );
 }
+
+#[actix_web::test]
+async fn a_stored_sending_time_does_not_move_queued_events() {
+    let (harness, yesterday) = (TestGateway::new(), NOW - 86_400_000);
+    for (library, age) in [("analytics-swift", 86_400), ("analytics.js", 0)] {
+        let call = json!({"writeKey": "example", "anonymousId": "a", "event": "Tap", "timestamp": yesterday, "sentAt": yesterday,
+            "context": {"library": {"name": library}}});
+        assert_eq!(harness.exchange(post("/v1/t", call)).await.ages(), [age]);
+    }
+}
+
+#[actix_web::test]
+async fn user_agents_of_apple_apps_give_a_device_and_no_mail_client() {
+    let harness = TestGateway::new();
+    let request = get("/matomo.php?idsite=example&_id=a").insert_header((
+        "user-agent",
+        "Darwin/23.4.0 (iPhone15,2; iOS 17.4) MatomoTrackerSDK/7.7 Shop/1.0",
+    ));
+    assert_eq!(
+        device(&harness.exchange(request).await),
+        ["iOS", "17.4", "Mobile"]
+    );
+    let call = json!({"writeKey": "example", "anonymousId": "a", "event": "Tap", "context": {"os": {"name": "macOS"},
+        "userAgent": "Mozilla/5.0 (Macintosh; Intel Mac OS X 10_15_7) AppleWebKit/605.1.15 (KHTML, like Gecko)"}});
+    assert_eq!(
+        &*harness
+            .exchange(post("/v1/t", call))
+            .await
+            .event(0)
+            .client
+            .browser,
+        ""
+    );
+}
+
+#[actix_web::test]
+async fn a_custom_event_of_a_posthog_app_happens_on_its_screen() {
+    let properties = json!({"token": "example", "distinct_id": "a", "$screen_name": "Cart"});
+    let request = post("/e/", json!({"event": "Tap", "properties": properties}));
+    assert_eq!(
+        &*TestGateway::new().exchange(request).await.event(0).page,
+        "/Cart"
+    );
+}

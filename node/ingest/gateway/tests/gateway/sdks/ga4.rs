@@ -149,7 +149,7 @@ async fn validation_lists_problems_and_stores_nothing() {
     let invalid = json!({"events": [
         {"name": "_bad"},
         {"params": {}},
-        {"name": "old", "timestamp_micros": (NOW - 73 * 3_600_000) * 1_000},
+        {"name": "old", "timestamp_micros": (NOW - 31 * 86_400_000) * 1_000},
         {"name": "purchase", "params": {"value": "much"}},
         {"name": "purchase", "params": {"transaction_id": "undefined"}},
     ]});
@@ -181,18 +181,15 @@ async fn equal_lines_are_separate_events_and_their_retry_has_the_same_ids() {
 }
 
 #[actix_web::test]
-async fn a_refund_without_a_time_is_identified_by_its_order_and_amount() {
+async fn a_web_vital_is_a_sample_and_equal_refunds_both_count() {
     let harness = TestGateway::new();
-    let mut ids = Vec::new();
-    for value in [1, 2, 1] {
-        let refund = json!({"name": "refund", "params": {"transaction_id": "7", "value": value}});
-        let body = json!({"client_id": "a", "events": [refund]});
-        ids.extend(
-            harness
-                .exchange(post("/mp/collect?measurement_id=example", body))
-                .await
-                .ids(),
-        );
-    }
-    assert!(ids[0] != ids[1] && ids[0] == ids[2]);
+    let vital = harness
+        .exchange(from_browser(post(PAGE, "en=LCP&epn.metric_value=2400")))
+        .await;
+    assert_eq!(vital.lines(), ["engagement /mug visitor=a lcp=2400"]);
+    let params = json!({"transaction_id": "7", "value": 5, "currency": "EUR"});
+    let refund = json!({"client_id": "a", "events": [{"name": "refund", "params": params}]});
+    let first = harness.exchange(post(MEASUREMENT, &refund)).await;
+    let second = harness.exchange(post(MEASUREMENT, &refund)).await;
+    assert_ne!(first.ids()[0], second.ids()[0]);
 }

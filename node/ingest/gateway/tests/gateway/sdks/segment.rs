@@ -109,3 +109,33 @@ async fn the_settings_direct_the_browser_to_this_host() {
         (&json!("KEY"), &json!([]))
     );
 }
+
+#[actix_web::test]
+async fn cancellations_and_updates_name_their_order() {
+    let harness = TestGateway::new();
+    let mut found = Vec::new();
+    for name in ["Order Cancelled", "Order Updated"] {
+        let properties = json!({"order_id": "7", "total": 30});
+        let call = json!({"writeKey": "example", "anonymousId": "a", "event": name, "properties": properties});
+        let lines = harness.exchange(post("/v1/t", call)).await.lines();
+        found.extend(lines.into_iter().filter(|line| line.contains("order=7")));
+    }
+    let [cancellation, update] = found.try_into().unwrap();
+    assert!(
+        cancellation.starts_with("Order Cancelled"),
+        "{cancellation}"
+    );
+    assert!(
+        update.starts_with("order_update visitor=a 30 USD"),
+        "{update}"
+    );
+}
+
+#[actix_web::test]
+async fn a_copy_within_a_batch_does_not_move_the_next_event() {
+    let call = |id, time| json!({"type": "track", "messageId": id, "anonymousId": "a", "event": "Tap", "timestamp": time});
+    let calls = [call("x", NOW - 9), call("x", NOW - 9), call("y", NOW - 8)];
+    let batch = json!({"writeKey": "example", "batch": calls});
+    let sent = TestGateway::new().exchange(post("/v1/batch", batch)).await;
+    assert_eq!(sent.event(2).time.map(|time| time.0), Some(NOW - 8));
+}

@@ -99,6 +99,17 @@ impl TestSites {
             lacks_extras: true,
             ..site(7, "older.example")
         };
+        let keyed = SiteRulesInput {
+            config: Arc::new(SiteConfig {
+                sales_need_key: true,
+                ..SiteConfig::default()
+            }),
+            ..site(8, "keyed.example")
+        };
+        let level_8 = SiteRulesInput {
+            lacks_order_records: true,
+            ..site(9, "level8.example")
+        };
         let sites = [
             site(1, "example.com"),
             site(2, "other.example"),
@@ -107,6 +118,8 @@ impl TestSites {
             private,
             shop,
             older,
+            keyed,
+            level_8,
         ];
         Self(
             sites

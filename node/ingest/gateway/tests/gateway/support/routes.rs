@@ -82,6 +82,10 @@ fn error_message(body: &Value) -> String {
         .and_then(|errors| errors.iter().next())
     {
         Some((field, messages)) => format!("{field}: {}", messages[0].as_str().unwrap()),
-        None => body["dropped"][0]["error"].as_str().unwrap().to_owned(),
+        None => {
+            let dropped = &body["dropped"][0];
+            let message = dropped["error"].as_str().or(dropped["reason"].as_str());
+            message.unwrap().to_owned()
+        }
     }
 }

@@ -2,10 +2,11 @@
 
 import { createMemo, Index } from "solid-js";
 import { fileName } from "../../model/csv";
-import { type ApiFilter, expandSegments, readFilters, toApi, toVisitFilters } from "../../model/filters";
+import { type ApiFilter, expandSegments, readFilters, toTrafficFilters, toVisitFilters } from "../../model/filters";
 import { formatShort } from "../../model/format";
 import {
   apiMetricNames,
+  conversionScope,
   type Metric,
   type MetricName,
   type MetricScope,
@@ -42,7 +43,11 @@ export default function ComparePage(props: ReportProps) {
     selectedSegments().map((segment) => {
       const all = [...props.view.filters, ...readFilters([segment])];
       return filtersOf(
-        { ...state.context(), filters: all.map(toApi), visitFilters: toVisitFilters(expandSegments(all, state.segments.list())) },
+        {
+          ...state.context(),
+          filters: toTrafficFilters(all, state.segments.list()),
+          visitFilters: toVisitFilters(expandSegments(all, state.segments.list())),
+        },
         scope,
       );
     });
@@ -54,17 +59,22 @@ export default function ComparePage(props: ReportProps) {
         : null;
     });
   const traffic = analyze(() => "all");
-  const goal = analyze(() => state.features().hasGoal && "goal");
+  const goal = analyze(() => state.features().hasGoal && conversionScope(state.features()));
+  const buyers = analyze(() => !!state.features().hasOrderGoal && "buyers");
   const sales = analyze(() => state.features().hasSales && salesMetric(state.features()).scope);
-  const analysisOf = ({ scope }: Metric) => (scope === "all" ? traffic : scope === "goal" ? goal : sales);
+  const analyses: Partial<Record<MetricScope, typeof sales>> = { all: traffic, goal, conversion: goal, buyers };
+  const analysisOf = ({ scope }: Metric) => analyses[scope] ?? sales;
   const combined: Analysis<"segments"> = {
     ...traffic,
-    error: () => traffic.error() ?? goal.error() ?? sales.error(),
-    isLoading: () => traffic.isLoading() || goal.isLoading() || sales.isLoading(),
+    error: () => traffic.error() ?? goal.error() ?? buyers.error() ?? sales.error(),
+    isLoading: () => traffic.isLoading() || goal.isLoading() || buyers.isLoading() || sales.isLoading(),
   };
   const download = async (): Promise<void> => {
-    const [first, ofGoal, ofSales] = await Promise.all([traffic.csv(), goal.csv(), sales.csv()]);
-    saveCsv(fileName(state.context(), "segments"), joinSegmentTables(first, { goal_: ofGoal, "": ofSales }));
+    const [first, ofGoal, ofBuyers, ofSales] = await Promise.all([traffic.csv(), goal.csv(), buyers.csv(), sales.csv()]);
+    saveCsv(
+      fileName(state.context(), "segments"),
+      joinSegmentTables(joinSegmentTables(first, { "": ofBuyers }), { goal_: ofGoal, "": ofSales }),
+    );
   };
 
   const metrics = createMemo(() => metricsOf(state.features()));

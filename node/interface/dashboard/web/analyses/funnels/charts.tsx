@@ -134,6 +134,9 @@ function DropOuts(props: Props & { at: number; step: FunnelResult["steps"][numbe
           {(exit) => <Exit name={exit().name} visitors={exit().visitors} part={{ went_to: { kind: exit().kind, name: exit().name } }} />}
         </Index>
       </ul>
+      <Show when={props.step.open}>
+        {(open) => <span class="funnel-open">{funnelsText.open(formatValue(open()), formatShare(open(), props.step.visitors))}</span>}
+      </Show>
     </div>
   );
 }

@@ -14,7 +14,8 @@ export function createSettingsProfile(domain: Accessor<string>) {
   const never = (): number => 0;
   const goals = createRecords(domain, "goals");
   const profile = createSiteProfile(domain, goals.list, never, () => range, never);
-  const selection = createMemo(() => selectGoals(profile(), null));
+  const orders = createOrders(profile, () => ({ site_id: domain(), date_range: "28d", compare: undefined }), never);
+  const selection = createMemo(() => selectGoals(profile(), null, orders.exist()));
   const context = (filters: ApiFilter[] = [], visitFilters = filters): QueryContext => ({
     site_id: domain(),
     date_range: range,
@@ -23,7 +24,6 @@ export function createSettingsProfile(domain: Accessor<string>) {
     compare: undefined,
     ...selection(),
   });
-  const orders = createOrders(profile, () => ({ ...context(), date_range: "28d" }), never);
   const features = (): SiteFeatures => ({ ...featuresOf(profile(), selection()), basis: orders.exist() ? "orders" : undefined });
   return { goals, profile, features, context };
 }

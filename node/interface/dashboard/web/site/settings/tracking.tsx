@@ -35,6 +35,9 @@ export function Tracking(props: SectionProps) {
           <ListSetting {...props} name="allowed_origins" text={text.allowedHosts} example="checkout.example.com" />
         </Show>
       </Card>
+      <Card title={text.sales}>
+        <SwitchSetting {...props} name="sales_need_key" text={text.salesNeedKey} />
+      </Card>
       <Card title={text.addresses}>
         <ListSetting {...props} name="allowed_query_parameters" text={text.parameters} example="page" />
       </Card>

@@ -58,6 +58,17 @@ export function LiveCheck(props: { site: Site }) {
           </Match>
         </Switch>
       </div>
+      <Show when={check.value()?.shared_id}>
+        {(id) => (
+          <Notice tone="warning">
+            {text.sharedId}{" "}
+            <code>
+              <Name>{id()}</Name>
+            </code>
+            . {text.sharedIdRemedy}
+          </Notice>
+        )}
+      </Show>
       <Show when={check.value()?.ignored.length}>
         <div data-testid="ignored">
           <h3>{text.ignored}</h3>

@@ -57,6 +57,8 @@ const en = {
     openSite: "Open my site",
     waiting: "Waiting for the first visit…",
     works: "Tracking works.",
+    sharedId: "Very many devices send the same visitor or user ID:",
+    sharedIdRemedy: "They count as one person. If this ID is a placeholder, send no ID for visitors who are not signed in.",
     counted: (count: number, formatted: string) => `${formatted} ${plural(count, "event was", "events were")} counted since yesterday.`,
     openDashboard: "Open the dashboard",
     ignored: "These events arrived in the last hour but were ignored",
@@ -163,6 +165,8 @@ export const setupText = localized(en, {
     openSite: "Meine Website öffnen",
     waiting: "Warten auf den ersten Besuch …",
     works: "Die Erfassung funktioniert.",
+    sharedId: "Sehr viele Geräte senden dieselbe Besucher- oder Nutzer-ID:",
+    sharedIdRemedy: "Sie zählen als eine Person. Falls die ID ein Platzhalter ist, senden Sie für nicht angemeldete Besucher keine ID.",
     counted: (count, formatted) =>
       `Seit gestern ${plural(count, "wurde", "wurden")} ${formatted} ${plural(count, "Ereignis", "Ereignisse")} gezählt.`,
     openDashboard: "Dashboard öffnen",

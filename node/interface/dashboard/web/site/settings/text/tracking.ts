@@ -63,6 +63,11 @@ export const generalText = localized(
 export const trackingText = localized(
   {
     visits: "Visits",
+    sales: "Sales",
+    salesNeedKey: {
+      label: "Accept sales only with an access key",
+      hint: "Revenue, orders and refunds then count only if your server sends them or you import them. An order from a browser only supplies its visit and source.",
+    },
     clientIds: {
       label: "Accept visitor IDs from browsers and apps",
       hint: "Cookie mode needs this to recognize returning visitors. Otherwise, only requests with an access key can set a visitor ID.",
@@ -91,6 +96,11 @@ export const trackingText = localized(
   },
   {
     visits: "Besuche",
+    sales: "Verkäufe",
+    salesNeedKey: {
+      label: "Verkäufe nur mit Zugangsschlüssel annehmen",
+      hint: "Umsatz, Bestellungen und Erstattungen zählen dann nur, wenn Ihr Server sie sendet oder Sie sie importieren. Eine Bestellung aus dem Browser liefert nur ihren Besuch und ihre Quelle.",
+    },
     clientIds: {
       label: "Besucher-IDs von Browsern und Apps annehmen",
       hint: "Der Cookie-Modus braucht dies, um wiederkehrende Besucher zu erkennen. Sonst können nur Anfragen mit Zugangsschlüssel eine Besucher-ID setzen.",

@@ -1,0 +1,141 @@
+//! Adds to exported events the name, the visitor and the revenue under which reports count them.
+
+use std::{collections::HashMap, sync::Arc};
+
+use ringtail_analytics::{
+    CopyStatus, HourVisits, ReportingCurrency, SiteView, StateError, VisitFinder,
+};
+use ringtail_history::HistoryError;
+use ringtail_metadata::MetadataView;
+use ringtail_partition::{PartitionError, Partitions, SiteMachineError, ViewAt};
+use ringtail_proto::{EventRole, HourStart, SiteId, UnixMillis, VisitorId, wire::v1};
+use tokio::task::spawn_blocking;
+
+use super::{
+    SubscriptionService,
+    event::{self, AMOUNT_DECIMALS, StoredFacts},
+};
+use crate::decimal::format_decimal;
+
+/// The number of visit segments that are kept between batches, at about 130 bytes each.
+const CACHED_SEGMENTS_MAX: usize = 256 << 10;
+
+/// Looks up the events of one export in their site's state.
+pub(super) struct EventCounter {
+    partitions: Arc<Partitions>,
+    metadata_view: Arc<MetadataView>,
+    site: SiteId,
+    hours: HashMap<HourStart, Arc<HourVisits>>,
+}
+
+impl EventCounter {
+    pub(super) fn new(subscriptions: &SubscriptionService, site: SiteId) -> Self {
+        Self {
+            partitions: Arc::clone(&subscriptions.partitions),
+            metadata_view: Arc::clone(&subscriptions.metadata_view),
+            site,
+            hours: HashMap::new(),
+        }
+    }
+
+    /// Returns the events with their `counted_` fields.
+    pub(super) async fn annotate(
+        &mut self,
+        mut events: Vec<v1::SubscribedEvent>,
+        facts: Vec<StoredFacts>,
+    ) -> Result<Vec<v1::SubscribedEvent>, HistoryError> {
+        let site = self.metadata_view.serving(self.site);
+        let snapshot: ViewAt<SiteView> = self.partitions.view(site).await?;
+        let code = self
+            .metadata_view
+            .site(self.site)
+            .and_then(|site| site.config.reporting_currency());
+        let target = code.map(|code| ReportingCurrency {
+            code,
+            rates: self.metadata_view.exchange_rates(),
+        });
+        let mut hours = std::mem::take(&mut self.hours);
+        let annotated = spawn_blocking(move || {
+            let mut finder = VisitFinder::new(&snapshot.view, |hour| {
+                if let Some(visits) = hours.get(&hour) {
+                    return Ok(Arc::clone(visits));
+                }
+                if hours.len() > 2
+                    && hours
+                        .values()
+                        .map(|it| it.segment_count() + 100)
+                        .sum::<usize>()
+                        > CACHED_SEGMENTS_MAX
+                {
+                    hours.clear();
+                }
+                let visits = Arc::new(snapshot.view.hour_visits(hour, &snapshot.reader)?);
+                hours.insert(hour, Arc::clone(&visits));
+                Ok(visits)
+            });
+            for (event, facts) in events.iter_mut().zip(facts) {
+                let role = event::classify(event, snapshot.view.flags_of(facts.flags));
+                if role.is_counted() && event.name != "engagement" {
+                    let visit =
+                        finder.find(VisitorId(event.visitor), UnixMillis(event.time_unix_ms))?;
+                    event.counted_visitor =
+                        visit.map_or(Some(event.visitor), |visit| Some(visit.visitor?.0));
+                    set_name_and_revenue(event, &facts, role, &snapshot, target.as_ref())?;
+                }
+            }
+            drop(finder);
+            Ok::<_, StateError>((events, hours))
+        });
+        (events, self.hours) = annotated
+            .await
+            .map_err(|_| HistoryError::Stopping)?
+            .map_err(|error| {
+                let error = SiteMachineError::Damaged {
+                    message: error.to_string(),
+                }
+                .into();
+                PartitionError::Site { site, error }
+            })?;
+        Ok(events)
+    }
+}
+
+fn set_name_and_revenue(
+    event: &mut v1::SubscribedEvent,
+    facts: &StoredFacts,
+    role: EventRole,
+    snapshot: &ViewAt<SiteView>,
+    target: Option<&ReportingCurrency>,
+) -> Result<(), StateError> {
+    let time = UnixMillis(event.time_unix_ms);
+    let status = match role {
+        EventRole::Order => {
+            snapshot
+                .view
+                .copy_status(&event.order_id, facts.id, time, &snapshot.reader)?
+        }
+        EventRole::Mention => Some(CopyStatus::OtherName),
+        _ => None,
+    };
+    let name = status
+        .as_ref()
+        .and_then(CopyStatus::name)
+        .filter(|_| event.name != "pageview");
+    name.unwrap_or(&event.name)
+        .clone_into(&mut event.counted_name);
+    let amount = match status {
+        Some(CopyStatus::Order(order)) => order.reported_amount(target),
+        Some(_) => None,
+        None => facts.amount.map(|amount| {
+            target.map_or(amount, |target| {
+                target.convert(amount, facts.rate.as_ref(), time)
+            })
+        }),
+    };
+    event.counted_revenue = amount.map(|(currency, micros)| v1::Revenue {
+        amount: format_decimal(micros, AMOUNT_DECIMALS),
+        currency: currency.to_string(),
+        rate: String::new(),
+    });
+    Ok(())
+}

@@ -1,0 +1,66 @@
+//! Conversion of the revenue of events to the reporting currency, at the rates that the metrics of orders use.
+
+use std::ops::Range;
+
+use ringtail_analytics::{
+    DAY_MS, EventAmount, Money, OrderAmounts, ReportingCurrency, SaleOrigin, SiteView, StateError,
+    block::Details,
+};
+use ringtail_proto::{RowReader, UnixMillis};
+
+use crate::whole_visits::SegmentRef;
+
+/// How long after an order the event that represents it can be.
+const COPY_DELAY_MS_MAX: i64 = 3 * DAY_MS;
+
+/// Converts the revenue of the visits in a range.
+#[derive(Debug)]
+pub struct RevenueConverter {
+    target: ReportingCurrency,
+    /// The reported amounts of the orders in other currencies, by their marks.
+    orders: OrderAmounts,
+}
+
+/// Returns the times of the orders whose events can be in the visits that start in a range.
+pub(crate) const fn order_times(range: &Range<i64>) -> (UnixMillis, UnixMillis) {
+    (
+        UnixMillis(range.start.saturating_sub(COPY_DELAY_MS_MAX)),
+        UnixMillis(range.end.saturating_add(DAY_MS + SaleOrigin::LEAD_MS_MAX)),
+    )
+}
+
+impl RevenueConverter {
+    /// Reads the orders around a range.
+    ///
+    /// # Errors
+    /// Fails if a row cannot be read.
+    pub fn load(
+        view: &SiteView,
+        range: &Range<i64>,
+        rows: &dyn RowReader,
+        target: &ReportingCurrency,
+    ) -> Result<Self, StateError> {
+        Ok(Self {
+            target: target.clone(),
+            orders: view.foreign_orders(order_times(range), target, rows)?,
+        })
+    }
+
+    pub(crate) fn event_revenue(
+        &self,
+        details: &Details,
+        segment: &SegmentRef<'_>,
+    ) -> Option<Money> {
+        let values = segment.block.values()?;
+        let amount = EventAmount::of_event(
+            details,
+            |id| values.text(id),
+            segment.time_ms(segment.segment.first),
+        )?;
+        Some(amount.convert(&self.target, &self.orders))
+    }
+
+    pub(crate) fn convert(&self, money: Money, time_ms: i64) -> Money {
+        EventAmount::new(money, time_ms).convert(&self.target, &self.orders)
+    }
+}
