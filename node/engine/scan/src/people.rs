@@ -60,6 +60,7 @@ struct VisitStart {
     is_unattended: bool,
     time_ms: i64,
     source: u32,
+    knows_source: bool,
 }
 
 impl People {
@@ -137,6 +138,7 @@ impl People {
                         is_unattended: !segment.is_attended(),
                         time_ms,
                         source: intern_source(block, segment, sources),
+                        knows_source: matches!(segment.knows, [.., true]),
                     });
                 }
             })?;
@@ -152,7 +154,15 @@ impl People {
         sources: &TextTable,
     ) {
         starts.sort_unstable();
-        starts.dedup_by_key(|start| (start.visitor, start.run_first_ms));
+        starts.dedup_by(|later, first| {
+            let is_same =
+                (later.visitor, later.run_first_ms) == (first.visitor, first.run_first_ms);
+            // The event that knows the source can be in a later hour of the visit.
+            if is_same && later.knows_source && !first.knows_source {
+                (first.source, first.knows_source) = (later.source, true);
+            }
+            is_same
+        });
         let (mut texts, mut entries) = (Vec::new(), HashMap::new());
         for visits in starts.chunk_by(|one, other| one.person == other.person) {
             let Some(first_source) = visits

@@ -150,3 +150,12 @@ fn a_report_warns_if_earlier_visits_have_expired() {
     site.expire("2026-03-15T00:00:00Z");
     assert_eq!(site.query(query)["meta"]["is_exact"], false);
 }
+
+#[test]
+fn the_first_source_can_come_from_the_second_hour_of_the_first_visit() {
+    let mut site = TestSite::new("UTC");
+    let assignment = view(1, 1).later(3_599).named("variant_assigned");
+    site.send(&[assignment, view(1, 1).later(3_601).from("Ads"), view(3, 1)]);
+    let query = in_march(&["visits"], &["visit:first_source"], json!([]));
+    assert_eq!(site.table(query), "Ads: 2\n");
+}
