@@ -4,7 +4,9 @@ mod incident;
 
 use async_trait::async_trait;
 use jiff::{SignedDuration, Timestamp, civil::DateTime};
-use ringtail_api_model::{DateRangeSpec, Metric, StatsDimension, StatsFilter, StatsRequest};
+use ringtail_api_model::{
+    DateRangeSpec, Metric, StatsDimension, StatsFilter, StatsRequest, StatsResponse,
+};
 use ringtail_metadata::{Alert, Interval, Notice, Outbox, Stored, Trigger};
 use ringtail_notify::{Email, EmailBlock, EmailLine, sanitize};
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
@@ -308,8 +310,11 @@ async fn evaluate_silence(
         " matching the alert's filters"
     };
     let reason = if is_silent {
-        let Some(last) = last_hour_with_events(alert, source).await? else {
-            outbox.covered_until = Some(this_hour);
+        let history = events_by_hour(alert, source).await?;
+        require_fresh(history.meta.is_fresh)?;
+        let Some(last) = history.results.iter().find(|row| row.count(0) > 0) else {
+            // Late events appear within seconds, so the lookback must not pause for them.
+            outbox.covered_until = (history.meta.pending_late == 0).then_some(this_hour);
             outbox.problem = Some(
                 "no events were received in the last 30 days, so the alert cannot fire".to_owned(),
             );
@@ -319,7 +324,7 @@ async fn evaluate_silence(
             "No events{filter_suffix} have been received for at least {} minutes. The last hour with an event \
              was {}.",
             alert.silence_minutes,
-            format::time(hours, last)
+            format::time(hours, last.label().parse()?)
         )
     } else {
         format!("The alert has ended. Events{filter_suffix} are being received again.")
@@ -328,10 +333,11 @@ async fn evaluate_silence(
     Ok(finding(alert, &measure, outbox, (None, None), reason))
 }
 
-async fn last_hour_with_events(
+/// Returns the events in each hour of the lookback, the latest first.
+async fn events_by_hour(
     alert: &Alert,
     source: &ReportSource,
-) -> Result<Option<DateTime>, ForecastError> {
+) -> Result<StatsResponse, ForecastError> {
     let days =
         [source.now.checked_sub(SILENCE_LOOKBACK)?, source.now].map(|at| source.local(at).date());
     let (hour, filters) = (
@@ -345,9 +351,7 @@ async fn last_hour_with_events(
             .by(hour)
             .filtered(&filters)
     };
-    let (report, _) = source.run_history_query(days, query).await?;
-    let last = report.results.iter().find(|row| row.count(0) > 0);
-    Ok(last.map(|row| row.label().parse()).transpose()?)
+    Ok(source.run_history_query(days, query).await?.0)
 }
 
 /// Fails for a stale report, in which missing events would look like a drop.

@@ -28,6 +28,8 @@ struct Traffic {
     now: Timestamp,
     /// The factor on the visitors of each hour since `START`.
     factor: fn(i64) -> f64,
+    /// The number of late events that reports do not include yet.
+    pending_late: u64,
 }
 
 impl Traffic {
@@ -72,7 +74,10 @@ impl ReportProvider for Traffic {
             let metrics = query
                 .metrics
                 .iter()
-                .map(|name| value(name.parse().unwrap(), visitors));
+                .map(|name| match name.parse().unwrap() {
+                    Metric::Events => json!(visitors as u64),
+                    metric => json!(value(metric, visitors)),
+                });
             json!({"dimensions": [label.to_string()], "metrics": Vec::from_iter(metrics)})
         });
         // Like a real report, this one has no rows for empty buckets.
@@ -93,6 +98,7 @@ impl Traffic {
             results: serde_json::from_value(json!(rows)).unwrap(),
             meta: StatsMetadata {
                 is_fresh: true,
+                pending_late: self.pending_late,
                 date_range: week.map(|end| end.to_string()),
                 ..StatsMetadata::default()
             },
@@ -138,7 +144,11 @@ async fn notices(
         let now = Offset::UTC
             .to_timestamp(START + SignedDuration::from_mins(60 * hour + 30))
             .unwrap();
-        let reports: Arc<dyn ReportProvider> = Arc::new(Traffic { now, factor });
+        let reports: Arc<dyn ReportProvider> = Arc::new(Traffic {
+            now,
+            factor,
+            pending_late: 0,
+        });
         let source = ReportSource::new(&reports, site()).unwrap();
         while let Some((reason, content)) = alert
             .evaluate(&source, &forecaster, &mut outbox)
@@ -206,7 +216,11 @@ async fn anomalies(metric: Metric, factor: fn(i64) -> f64) -> Vec<Value> {
     let now = Offset::UTC
         .to_timestamp(START + SignedDuration::from_hours(60 * 24))
         .unwrap();
-    let reports: Arc<dyn ReportProvider> = Arc::new(Traffic { now, factor });
+    let reports: Arc<dyn ReportProvider> = Arc::new(Traffic {
+        now,
+        factor,
+        pending_late: 0,
+    });
     let source = ReportSource::new(&reports, site()).unwrap();
     let request = json!({"site_id": "tea.example", "metric": metric.name(), "date_range": "7d"});
     let forecast = Forecaster::default()
@@ -244,4 +258,36 @@ async fn days_without_visitors_are_a_drop_of_the_total_visit_duration() {
             json!(["2025-03-06", "drop", 0.0])
         ]
     );
+}
+
+#[tokio::test]
+async fn silence_alert_fires_as_soon_as_late_events_appear() {
+    let alert = json!({"name": "Quiet", "on": "silence", "silence_minutes": 30});
+    let alert: Alert = serde_json::from_value(alert).unwrap();
+    let now = START + SignedDuration::from_hours(48);
+    let now = Offset::UTC.to_timestamp(now).unwrap();
+    // Without late events, an empty lookback is repeated only in the next hour.
+    for (late_events, is_firing) in [(60, true), (0, false)] {
+        let mut outbox = Outbox::default();
+        for traffic in [
+            Traffic {
+                now,
+                factor: |_| 0.0,
+                pending_late: late_events,
+            },
+            Traffic {
+                now,
+                factor: |hour| f64::from(hour < 24),
+                pending_late: 0,
+            },
+        ] {
+            let reports: Arc<dyn ReportProvider> = Arc::new(traffic);
+            let source = ReportSource::new(&reports, site()).unwrap();
+            alert
+                .evaluate(&source, &Forecaster::default(), &mut outbox)
+                .await
+                .unwrap();
+        }
+        assert_eq!(outbox.is_firing, is_firing, "{late_events} late events");
+    }
 }
