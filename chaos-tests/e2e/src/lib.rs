@@ -49,6 +49,16 @@ pub fn binary_command() -> Command {
     command
 }
 
+/// Returns the document with the given fields set.
+#[must_use]
+pub fn with_fields(mut document: Value, fields: Value) -> Value {
+    let Value::Object(fields) = fields else {
+        panic!("{fields} is not an object");
+    };
+    document.as_object_mut().unwrap().extend(fields);
+    document
+}
+
 fn log_filter() -> String {
     std::env::var("RINGTAIL_LOG").unwrap_or("warn".to_owned())
 }

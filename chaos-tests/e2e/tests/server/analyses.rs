@@ -14,19 +14,13 @@ use serde_json::{Value, json};
 use crate::support::{
     Host, TestNode, http_client,
     ring::{BROWSER, wait_for_latest_features, wait_until},
+    with_fields,
 };
 
 const SITE: &str = "shop.test";
 const SITE_PATH: &str = "/api/v1/sites/shop.test";
 /// A source that is a formula, markup and a change of text direction.
 const HOSTILE: &str = "=1+1,\"<b>\u{202e}";
-
-fn merged(mut base: Value, more: Value) -> Value {
-    base.as_object_mut()
-        .unwrap()
-        .extend(more.as_object().unwrap().clone());
-    base
-}
 
 /// Returns the period from yesterday to today.
 fn period() -> [String; 2] {
@@ -55,7 +49,7 @@ pub(crate) fn example(name: &str, site: &str) -> Value {
         AnalysisKind::Experiment => json!({"property": "variant"}),
         _ => json!({}),
     };
-    merged(json!({"site_id": site, "date_range": period()}), options)
+    with_fields(json!({"site_id": site, "date_range": period()}), options)
 }
 
 /// Builds the example request with further fields.
@@ -64,11 +58,11 @@ fn request(node: &TestNode, key: &str, name: &str, fields: Value) -> RequestBuil
     let request = client.post(format!("{}/api/v2/{name}", node.http));
     request
         .bearer_auth(key.trim())
-        .json(&merged(example(name, SITE), fields))
+        .json(&with_fields(example(name, SITE), fields))
 }
 
 async fn analyze(node: &TestNode, name: &str, fields: Value) -> Value {
-    let body = merged(example(name, SITE), fields);
+    let body = with_fields(example(name, SITE), fields);
     node.admin(Method::POST, &format!("/api/v2/{name}"), body)
         .await
 }
@@ -104,7 +98,7 @@ fn event(visitor: &str, minutes_ago: i64, path: &str, fields: Value) -> Value {
     let time = Timestamp::now() - minutes_ago.minutes();
     let event = json!({"name": "pageview", "url": format!("https://{SITE}{path}"), "visitor": visitor,
         "time": time.to_string(), "user_agent": BROWSER});
-    merged(event, fields)
+    with_fields(event, fields)
 }
 
 async fn send(node: &TestNode, events: &[Value]) -> Value {

@@ -14,7 +14,7 @@ use anyhow::bail;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::support::{TestNode, wait_for};
+use crate::support::{TestNode, wait_for, with_fields};
 
 const ALERTS: &str = "/api/v1/sites/shop.test/alerts";
 const REPORTS: &str = "/api/v1/sites/shop.test/reports";
@@ -23,13 +23,6 @@ pub(crate) const FAST_ALERTS: [(&str, &str); 2] = [
     ("RINGTAIL_ALERT_CHECK_SECONDS", "1"),
     ("RINGTAIL_WEBHOOK_NETWORKS", "[127.0.0.1/32]"),
 ];
-
-/// Returns the document with the given fields set.
-pub(crate) fn with_fields(mut document: Value, fields: Value) -> Value {
-    let fields = fields.as_object().unwrap().clone();
-    document.as_object_mut().unwrap().extend(fields);
-    document
-}
 
 async fn forecast(node: &TestNode, request: Value) -> Value {
     let request = with_fields(

@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 
 use self::shop::{DAY_MS, DAYS, DOLLARS_PER_EURO, Shop};
 use crate::{
-    forecasts::{FAST_ALERTS, receivers::WebhookServer, with_fields},
+    forecasts::{FAST_ALERTS, receivers::WebhookServer},
     numbers::node_with_site,
     sql,
-    support::{Host, TestNode, http_client, ring::BROWSER, wait_for, wait_long_for},
+    support::{Host, TestNode, http_client, ring::BROWSER, wait_for, wait_long_for, with_fields},
 };
 
 const SITE: &str = "shop.test";

@@ -54,11 +54,11 @@ async fn invalid_requests_are_rejected_with_their_cause() {
             .filter_map(Value::as_array)
             .flatten()
         {
-            let body = merged(example(name, SITE), case[0].clone());
+            let body = with_fields(example(name, SITE), case[0].clone());
             assert_rejected(&node, &path, body, 400, case[1].as_str().unwrap()).await;
         }
     }
-    let oversized = merged(
+    let oversized = with_fields(
         example("funnel", SITE),
         json!({"steps": vec![page("/"); 3000]}),
     );

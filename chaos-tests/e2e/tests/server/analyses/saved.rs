@@ -62,13 +62,13 @@ async fn funnels_are_saved_run_replaced_and_removed() {
         (json!({"within_seconds": u64::MAX}), 400, "within_seconds"),
         (json!({"window": 5}), 400, "unknown field `window`"),
     ] {
-        let funnel = merged(json!({"name": "Other", "steps": checkout()}), fields);
+        let funnel = with_fields(json!({"name": "Other", "steps": checkout()}), fields);
         assert_rejected(&node, &path, funnel, status, expected).await;
     }
 
     // The funnel outlives its segment, so that it can be repaired.
     cli(&node, &["segment", "remove", &segment["id"].to_string()]);
-    let broken = merged(example("funnel", SITE), json!({"steps": saved.steps}));
+    let broken = with_fields(example("funnel", SITE), json!({"steps": saved.steps}));
     assert_rejected(&node, "/api/v2/funnel", broken, 400, "unknown segment").await;
     let id = saved.origin.id.to_string();
     node.admin(

@@ -6,7 +6,7 @@ use rand::{Rng as _, seq::SliceRandom as _};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
-use crate::forecasts::with_fields;
+use crate::support::with_fields;
 
 pub(super) const DAYS: i64 = 28;
 pub(super) const DAY_MS: i64 = 86_400_000;
