@@ -122,6 +122,15 @@ impl SiteHistory {
             archived: None,
         }
     }
+
+    /// Starts a replay of only the last entry.
+    #[must_use]
+    pub fn replay_last(&self) -> SiteReplay {
+        SiteReplay {
+            position: LogIndex(self.through.0.saturating_sub(1)),
+            ..self.replay(vec![UnixMillis(i64::MIN)..=UnixMillis(i64::MAX)])
+        }
+    }
 }
 
 /// Visits logged events as the rows that the archive will have for them.

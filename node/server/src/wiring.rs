@@ -111,7 +111,6 @@ impl RunningNode {
             store: Arc::clone(&core.store),
             raft: Arc::clone(&core.raft),
             metadata: core.metadata.clone(),
-            log: Arc::clone(&groups.log),
             machine: Arc::new(ringtail_aggregator::Aggregator),
             partitions: Arc::clone(&groups.partitions),
             replica_manager: Arc::clone(&groups.replica_manager),

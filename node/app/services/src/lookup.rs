@@ -5,20 +5,19 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ringtail_api_model::{EventDocument, EventVisitDocument, LoggedEventDocument};
 use ringtail_gateway::{Gateway, parse_event_id};
+use ringtail_history::{HistoryError, SiteHistory};
 use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::Scope;
-use ringtail_partition::LogSource;
+use ringtail_partition::{Partitions, ReplaySlice, SiteChange};
 use ringtail_proto::{
-    EVENT_AGE_HOURS_MAX, ErrorKind, EventId, LogIndex, SiteId, UnixMillis, VisitorId,
-    stored::{EventBatch, PartitionEntry, partition_entry::Body},
-    wire::peer,
+    EVENT_AGE_HOURS_MAX, ErrorKind, EventId, LogIndex, SiteId, UnixMillis, VisitorId, wire::peer,
 };
-use ringtail_raft::EntryBody as RaftBody;
 use tokio::{task::spawn_blocking, time::Instant};
 use uuid::Uuid;
 
 use crate::{
     access::{AccessControl, ApiCaller},
+    archive::ArchiveService,
     error::ApiError,
     read_path::{Freshness, LocalReplicas, PeerReplicas, SMALL_READ_TIMEOUT, SiteViewAt},
     wire::api_time,
@@ -32,7 +31,8 @@ pub struct EventLookupService {
     pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) local: LocalReplicas,
     pub(crate) peers: PeerReplicas,
-    pub(crate) log: Arc<dyn LogSource>,
+    pub(crate) partitions: Arc<Partitions>,
+    pub(crate) archive_service: ArchiveService,
     pub(crate) gateway: Arc<Gateway>,
 }
 
@@ -74,7 +74,11 @@ impl EventLookupService {
         let Some(index) = index else {
             return Ok(Bytes::new());
         };
-        let event = self.read(site, index, id).await?;
+        // The verdict is useful on its own, so an unreachable archive does not fail the lookup.
+        let event = self.read(site, index, id).await.unwrap_or_else(|error| {
+            tracing::warn!(%site, %error, "cannot read the fields of an event");
+            None
+        });
         let visit = match &event {
             Some((event, visitor)) => self.visit(view, *visitor, UnixMillis(event.time.0)).await?,
             None => None,
@@ -135,26 +139,32 @@ impl EventLookupService {
         })
     }
 
-    /// Reads the event from its log entry.
+    /// Reads the event from its log entry, or from the archive once that entry is purged.
     async fn read(
         &self,
         site: SiteId,
         index: LogIndex,
         id: EventId,
-    ) -> Result<Option<(LoggedEventDocument, VisitorId)>, ApiError> {
-        let group = self.local.group_of(site);
-        let Ok(entries) = self.log.read(group, index, index, u64::MAX).await else {
-            // The entry was purged; event IDs are kept longer than the log.
-            return Ok(None);
+    ) -> Result<Option<(LoggedEventDocument, VisitorId)>, HistoryError> {
+        let find =
+            |slices: &[Box<dyn ReplaySlice>]| slices.iter().find_map(|it| fields_in(&**it, id));
+        let before = LogIndex(index.0.saturating_sub(1));
+        if let Ok((slices, _)) = self.partitions.logged_slices(site, before, index).await {
+            return Ok(find(&slices));
+        }
+        let history = SiteHistory {
+            partitions: Arc::clone(&self.partitions),
+            archive: self
+                .archive_service
+                .archive()
+                .ok_or(HistoryError::ArchiveUnavailable)?,
+            site,
+            through: index,
         };
-        for entry in entries {
-            let RaftBody::Command(bytes) = entry.body else {
-                continue;
-            };
-            let entry = PartitionEntry::from_log(bytes).map_err(ApiError::internal)?;
-            let leader_time = UnixMillis(entry.stamp_ms);
-            if let Some(Body::Events(batch)) = entry.body {
-                return Ok(fields_in(&batch, site, id, leader_time));
+        let mut replay = history.replay_last();
+        while let Some(slices) = replay.next().await? {
+            if let Some(found) = find(&slices) {
+                return Ok(Some(found));
             }
         }
         Ok(None)
@@ -184,16 +194,12 @@ fn json(document: &EventDocument) -> Result<Bytes, ApiError> {
     Ok(json.into())
 }
 
-fn fields_in(
-    batch: &EventBatch,
-    site: SiteId,
-    id: EventId,
-    received: UnixMillis,
-) -> Option<(LoggedEventDocument, VisitorId)> {
-    let slices = batch.sites.iter().filter(|slice| slice.site == site.0);
-    let event = slices
-        .flat_map(|slice| &slice.events)
-        .find(|event| event.id() == id)?;
+fn fields_in(slice: &dyn ReplaySlice, id: EventId) -> Option<(LoggedEventDocument, VisitorId)> {
+    let SiteChange::Events { batch, events } = slice.change()? else {
+        return None;
+    };
+    let event = events.events.iter().find(|event| event.id() == id)?;
+    let received = slice.at().leader_time;
     let text = |position: u32| {
         let bytes = batch.texts.get(position as usize);
         bytes.map_or_else(String::new, |bytes| {

@@ -10,7 +10,7 @@ use ringtail_membership::{
     ReplicaManager, data_directory::NodeIdentity,
 };
 use ringtail_metadata::{Actor, Metadata};
-use ringtail_partition::{LogSource, Partitions, SiteMachine};
+use ringtail_partition::{Partitions, SiteMachine};
 use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_raft::RaftNode;
 use ringtail_router::Router;
@@ -121,8 +121,6 @@ pub struct ServiceDeps {
     pub raft: Arc<RaftNode>,
     /// The handle of the metadata group. It waits for a quorum.
     pub metadata: Metadata,
-    /// Reads entries of the Raft log.
-    pub log: Arc<dyn LogSource>,
     /// Loads the state of a site from its rows.
     pub machine: Arc<dyn SiteMachine>,
     /// The partition replicas on this node.
@@ -234,7 +232,8 @@ impl NodeServices {
                 health: Arc::clone(&deps.health),
                 local,
                 peers,
-                log: Arc::clone(&deps.log),
+                partitions: Arc::clone(&deps.partitions),
+                archive_service: deps.archive.clone(),
                 gateway: Arc::clone(&deps.gateway),
             },
             backups: backups(deps, &access, &ring),

@@ -27,7 +27,7 @@ pub struct EventDocument {
     pub reason: Option<String>,
     /// The index of the log entry that first accepted the event.
     pub index: Option<u64>,
-    /// The event, or null if it was dropped or its log entry was purged.
+    /// The event, or null if it was dropped or cannot be read from the log or the archive.
     pub event: Option<LoggedEventDocument>,
     /// The visit of the event, if it is still known.
     pub visit: Option<EventVisitDocument>,

@@ -19,7 +19,6 @@ use crate::{config::Config, exit::ExitError};
 
 /// The local partitions and the router.
 pub(super) struct PartitionServices {
-    pub(super) log: Arc<dyn LogSource>,
     pub(super) partitions: Arc<Partitions>,
     pub(super) replica_manager: Arc<ReplicaManager>,
     pub(super) router: Router,
@@ -54,7 +53,6 @@ impl PartitionServices {
         });
         let (router, leader_watchers) = start_router(config, data, core, &replica_manager).await?;
         Ok(Self {
-            log,
             partitions,
             replica_manager,
             router,
