@@ -48,6 +48,9 @@ pub struct EventExtras {
     /// The name that the sender gave a shop event, if the event is stored under a standard name.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub sent_name: String,
+    /// The [key](crate::subject_hash::key_of) of an id that the user had before. It requires feature level 9.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub former_user: Option<u64>,
 }
 
 /// A product in an event. Rows store this type with postcard, so the order of its fields is also a stored format.

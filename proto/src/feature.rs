@@ -141,7 +141,7 @@ features! {
         OrderRecords,
         /// The totals of orders that remain after their days have expired.
         ExpiredSales,
-        /// Erasures that spare the other users of a shared device.
+        /// Erasures that spare the other users of a shared device, and cover a user's other ids.
         SharedDeviceErasure,
     }
 }

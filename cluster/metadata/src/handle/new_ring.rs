@@ -183,6 +183,7 @@ mod tests {
             requested_at: UnixMillis(5),
             visitors: Vec::new(),
             shared_devices: Vec::new(),
+            other_user_ids: Vec::new(),
             until: UnixMillis(6),
             generation: 1,
             stage,

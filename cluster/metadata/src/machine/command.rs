@@ -349,11 +349,12 @@ pub enum MetadataCommand {
     },
     /// Sets the metadata's time back, after a wrong clock has moved it into the future.
     ResetTime { to: UnixMillis },
-    /// Like [`Self::ResolveErasure`], for a user who shares devices with others.
+    /// Like [`Self::ResolveErasure`], for a user who shares devices with others or has several ids.
     ResolveSharedErasure {
         erasure: ErasureId,
         visitors: Vec<u64>,
         shared_devices: Vec<DeviceSpan>,
+        other_user_ids: Vec<[u8; 16]>,
         until: UnixMillis,
     },
 }

@@ -219,13 +219,14 @@ pub(crate) fn decide(
             erasure,
             visitors,
             until,
-        } => rules.resolve_erasure(erasure, visitors, Vec::new(), until),
+        } => rules.resolve_erasure(erasure, visitors, Vec::new(), Vec::new(), until),
         MetadataCommand::ResolveSharedErasure {
             erasure,
             visitors,
             shared_devices,
+            other_user_ids,
             until,
-        } => rules.resolve_erasure(erasure, visitors, shared_devices, until),
+        } => rules.resolve_erasure(erasure, visitors, shared_devices, other_user_ids, until),
         MetadataCommand::RejectErasure { erasure, reason } => rules.reject_erasure(erasure, reason),
         MetadataCommand::BeginErasure {
             site,

@@ -85,6 +85,7 @@ impl CommandRules<'_> {
         id: ErasureId,
         visitors: Vec<u64>,
         shared_devices: Vec<DeviceSpan>,
+        other_user_ids: Vec<[u8; 16]>,
         until: UnixMillis,
     ) -> Result<Decision, MetadataError> {
         let erasure = self.erasure(id)?;
@@ -94,6 +95,7 @@ impl CommandRules<'_> {
         Decision::erasure(Erasure {
             visitors,
             shared_devices,
+            other_user_ids,
             until,
             stage: ErasureStage::Resolved,
             ..erasure
@@ -344,6 +346,7 @@ impl CommandRules<'_> {
             requested_at: self.at,
             visitors: Vec::new(),
             shared_devices: Vec::new(),
+            other_user_ids: Vec::new(),
             until: self.at,
             generation: 0,
             stage: ErasureStage::Requested,

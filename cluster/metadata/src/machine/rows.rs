@@ -67,8 +67,10 @@ const AUDIT: &[u8] = b"audit/";
 const NODE_VERSION: u8 = 2;
 /// The version of rows that have trailing fields which version 1 lacks.
 const EXTENDED_VERSION: u8 = 2;
-/// The version of the row of an erasure with shared devices.
+/// The version of the row of an erasure with shared devices or other user ids.
 const SHARED_ERASURE_VERSION: u8 = 3;
+/// The encoding of those two lists if they are empty. Rows of the earlier versions end before it.
+const EMPTY_ERASURE_LISTS: [u8; 2] = [0, 0];
 
 /// The row that every batch writes: the applied position and the id counters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -438,11 +440,11 @@ pub(crate) fn audit_to_row(record: &AuditRecord) -> Bytes {
 
 /// Encodes an erasure's row. Version 1 ends before [`Erasure::in_place`], and version 2 after it.
 pub(crate) fn erasure_to_row(erasure: &Erasure) -> Bytes {
-    if !erasure.shared_devices.is_empty() {
+    if !erasure.shared_devices.is_empty() || !erasure.other_user_ids.is_empty() {
         return versioned::encode_as(SHARED_ERASURE_VERSION, erasure);
     }
     let row = encode_extended::<_, 1>(erasure, erasure.in_place.is_some());
-    row.slice(..row.len() - 1)
+    row.slice(..row.len() - EMPTY_ERASURE_LISTS.len())
 }
 
 /// Decodes the output of [`erasure_to_row`].
@@ -451,7 +453,7 @@ pub(crate) fn erasure_from_row(row: &[u8]) -> Result<Erasure, MetadataError> {
         Some(&SHARED_ERASURE_VERSION) => {
             versioned::decode_as(SHARED_ERASURE_VERSION, "erasure row", row)
         }
-        _ => decode_extended::<_, 1>("erasure row", &[row, &[0]].concat()),
+        _ => decode_extended::<_, 1>("erasure row", &[row, &EMPTY_ERASURE_LISTS].concat()),
     }
 }
 

@@ -105,9 +105,10 @@ pub(crate) fn validate(command: &MetadataCommand) -> Result<(), MetadataError> {
         MetadataCommand::ResolveSharedErasure {
             visitors,
             shared_devices,
+            other_user_ids,
             ..
         } => {
-            let entries = visitors.len() + shared_devices.len();
+            let entries = visitors.len() + shared_devices.len() + other_user_ids.len();
             check_list_length("visitors", entries, ERASED_VISITORS_MAX)
         }
         MetadataCommand::Erase {

@@ -135,6 +135,8 @@ pub struct Erasure {
     pub in_place: Option<InPlaceChange>,
     /// The times at which the user had devices that other users have too.
     pub shared_devices: Vec<DeviceSpan>,
+    /// The hashes of the other ids that aliases have given the user.
+    pub other_user_ids: Vec<[u8; 16]>,
 }
 
 impl Erasure {

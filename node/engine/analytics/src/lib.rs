@@ -70,8 +70,8 @@ pub use daily_totals::{DailyTotals, Tally, TotalsAccuracy, TotalsColumn, TotalsR
 pub use dimension::Dimension;
 pub use goal::{Goal, GoalRules, GoalTrigger};
 pub use ledger::{
-    CopyStatus, OrderSender, ReportingCurrency, Sale, SaleOrigin, SalesKind, SalesTotal,
-    TOTALS_ID_BITS, TotalsCatalog,
+    Alias, CopyStatus, MergedUsers, OrderSender, ReportingCurrency, Sale, SaleOrigin, SalesKind,
+    SalesTotal, TOTALS_ID_BITS, TotalsCatalog,
 };
 pub use money::Money;
 pub use ringtail_proto::VisitTotals;

@@ -9,9 +9,9 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_analytics::{HOUR_MS, Sale, block::key_of};
+use ringtail_analytics::{HOUR_MS, Sale};
 use ringtail_api_model::Metric;
-use ringtail_proto::{EventItem, UnixMillis, is_placeholder_id};
+use ringtail_proto::{EventItem, UnixMillis};
 use ringtail_scan::{Field, Filter, UserLinks};
 
 use crate::{
@@ -340,9 +340,8 @@ impl SalesCounter<'_> {
 /// Returns the key of the person who placed an order.
 fn buyer(sale: &Sale, links: &UserLinks) -> Option<u64> {
     let origin = sale.origin.filter(|_| !sale.is_refund)?;
-    let stated = Some(sale.user_id.as_bytes()).filter(|id| !is_placeholder_id(id));
-    let user = stated
-        .map(key_of)
+    let user = links
+        .stated_user(&sale.user_id)
         .or_else(|| links.user_at(origin.visitor.0, (origin.time.0, origin.time.0)));
     Some(user.unwrap_or(origin.visitor.0))
 }

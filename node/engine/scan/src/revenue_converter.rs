@@ -10,8 +10,8 @@ use ringtail_proto::{RowReader, UnixMillis};
 
 use crate::whole_visits::SegmentRef;
 
-/// How long after an order the event that represents it can be.
-const COPY_DELAY_MS_MAX: i64 = 3 * DAY_MS;
+/// How long before the event that represents it an order can be placed.
+const ORDER_LOOKBACK_MS: i64 = 3 * DAY_MS;
 
 /// Converts the revenue of the visits in a range.
 #[derive(Debug)]
@@ -24,7 +24,7 @@ pub struct RevenueConverter {
 /// Returns the times of the orders whose events can be in the visits that start in a range.
 pub(crate) const fn order_times(range: &Range<i64>) -> (UnixMillis, UnixMillis) {
     (
-        UnixMillis(range.start.saturating_sub(COPY_DELAY_MS_MAX)),
+        UnixMillis(range.start.saturating_sub(ORDER_LOOKBACK_MS)),
         UnixMillis(range.end.saturating_add(DAY_MS + SaleOrigin::LEAD_MS_MAX)),
     )
 }

@@ -3,10 +3,10 @@
 use std::{num::NonZeroU64, ops::ControlFlow};
 
 use ringtail_analytics::{
-    SiteView,
-    block::{BlockSegment, IdMap, Sighting, VisitorLink},
+    MergedUsers, SiteView,
+    block::{BlockSegment, IdMap, Sighting, VisitorLink, key_of},
 };
-use ringtail_proto::RowReader;
+use ringtail_proto::{RowReader, is_placeholder_id};
 
 use crate::query::ScanError;
 
@@ -22,6 +22,8 @@ pub struct UserLinks {
     sighted_since: IdMap<u64, i64>,
     /// The user of each visitor, or `None` if there are several. It is small enough for a lookup per visit.
     only_users: IdMap<u64, Option<NonZeroU64>>,
+    /// The users with several ids. The other fields name them by their current one.
+    pub(crate) merged: MergedUsers,
 }
 
 impl UserLinks {
@@ -36,9 +38,14 @@ impl UserLinks {
         bytes_max: usize,
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<Option<Self>, ScanError> {
-        let (mut bytes, mut links) = (0, Vec::new());
+        let (mut bytes, mut links, mut aliases) = (0, Vec::new(), Vec::new());
         view.for_each_user(rows, &mut |user, own_links| {
-            links.extend(own_links.iter().map(|link| (*link, user)));
+            for link in own_links {
+                match link.as_alias(user) {
+                    Some(alias) => aliases.push(alias),
+                    None => links.push((*link, user)),
+                }
+            }
             bytes += own_links.len() * LINK_BYTES;
             if bytes > bytes_max || is_cancelled() {
                 ControlFlow::Break(())
@@ -52,12 +59,22 @@ impl UserLinks {
         if bytes > bytes_max {
             return Ok(None);
         }
-        let mut all = Self::from_links(&links);
+        let merged = MergedUsers::resolve(aliases, view, rows)?;
+        for (_, user) in &mut links {
+            *user = merged.current(*user);
+        }
+        let mut all = Self {
+            merged,
+            ..Self::from_links(&links)
+        };
         for (visitor, periods) in &mut all.shared {
             let mut sightings = view.sightings(*visitor, rows)?;
             bytes += size_of_val(sightings.as_slice());
             if bytes > bytes_max {
                 return Ok(None);
+            }
+            for sighting in &mut sightings {
+                sighting.user = all.merged.current(sighting.user);
             }
             // Before the first sighting, only the links show who had the device.
             if let Some(since_ms) = sightings.first().map(|first| first.first_ms) {
@@ -79,7 +96,7 @@ impl UserLinks {
         for (link, user) in links {
             all.only_users
                 .entry(link.visitor)
-                .and_modify(|only| *only = None)
+                .and_modify(|only| *only = only.filter(|known| known.get() == *user))
                 .or_insert(NonZeroU64::new(*user));
         }
         for (link, user) in links
@@ -93,6 +110,13 @@ impl UserLinks {
             });
         }
         all
+    }
+
+    /// Returns the key of the user that an event states, or `None` for a placeholder.
+    #[must_use]
+    pub fn stated_user(&self, user_id: &str) -> Option<u64> {
+        let id = user_id.as_bytes();
+        (!is_placeholder_id(id)).then(|| self.merged.current(key_of(id)))
     }
 
     /// Returns whether a visitor id was seen with any user.

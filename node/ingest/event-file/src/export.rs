@@ -126,6 +126,7 @@ impl<'a> ExportLine<'a> {
             cls_thousandths: self.vitals.cls.number("cls", 3)?,
             order: read_order_details(&self.order_details.0)?,
             sent_name: self.sent_name.0.into(),
+            former_user: None,
         };
         let exported = ExportedFields::new(
             [&self.visitor.0, &self.visitor_previous.0],

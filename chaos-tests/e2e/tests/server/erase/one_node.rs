@@ -200,7 +200,7 @@ async fn an_erasure_takes_all_copies_of_an_order_and_spares_the_other_user_of_a_
         {"name": "purchase", "visitor": "jane@mail.test", "order_id": "#order-of-jane", "time": ago(47)},
         {"name": "Order Shipped", "order_id": "#order-of-jane", "time": ago(9)},
         {"name": "identify", "visitor": "tablet", "user_id": "bob", "time": ago(3)},
-        {"name": "purchase", "visitor": "tablet", "order_id": "order-of-bob", "time": ago(2)},
+        {"name": "purchase", "id": "7", "visitor": "tablet", "order_id": "order-of-bob", "time": ago(2)},
     ]);
     node.admin(
         Method::POST,
@@ -222,6 +222,67 @@ async fn an_erasure_takes_all_copies_of_an_order_and_spares_the_other_user_of_a_
     .unwrap();
     assert!(
         export.contains("order-of-bob") && !export.contains("order-of-jane"),
+        "{export}"
+    );
+    // The erasure has purged the log, so the fields come from the archive.
+    let lookup = format!("/api/v1/events/7?site={SITE}&name=purchase");
+    let found = node.admin(Method::GET, &lookup, json!({})).await;
+    assert_eq!(found["event"]["name"], "purchase", "{found}");
+}
+
+#[tokio::test]
+async fn an_erasure_follows_aliases_but_not_to_a_stranger() {
+    const SECRET: &str = "only-servers-know-this";
+    let (node, token) = start(Host::InProcess).await;
+    add_site(&node, SITE).await;
+    let source = json!({"vendor": "segment", "public_id": "public", "secret": SECRET});
+    node.admin(
+        Method::POST,
+        &format!("/api/v1/sites/{SITE}/sources"),
+        source,
+    )
+    .await;
+    let track = |user| json!({"type": "track", "event": "Seen", "anonymousId": format!("phone of {user}"), "userId": user});
+    let alias = |former, user| json!({"type": "alias", "previousId": former, "userId": user});
+    let anonymous = json!({"type": "track", "event": "Seen", "anonymousId": "phone of jane-3"});
+    let by_server = ["jane-1", "jane-2", "jane-3", "bob"].map(track).into_iter();
+    let by_server = by_server.chain([
+        alias("jane-1", "jane-2"),
+        alias("jane-2", "jane-3"),
+        anonymous,
+    ]);
+    let by_browser = vec![
+        track("mallory"),
+        track("pat"),
+        alias("pat", "mallory"),
+        alias("mallory", "bob"),
+        alias("bob", "jane-1"),
+    ];
+    for (key, batch) in [(SECRET, by_server.collect()), ("public", by_browser)] {
+        let body = json!({"writeKey": key, "batch": batch}).to_string();
+        let (status, response) = node.send(Method::POST, "/v1/batch", None, body).await;
+        assert_eq!(status, StatusCode::OK, "{response}");
+    }
+    let query = json!({"site_id": SITE, "date_range": "all", "metrics": ["events", "users"]});
+    assert_eq!(node.metrics(query.clone()).await, json!([7, 2]));
+
+    let erasures = ["jane-2", "mallory"].map(|user| {
+        cli(
+            &node,
+            &["erase", "--site", SITE, "--user", user, "--detach"],
+        )
+    });
+    for started in erasures {
+        wait_for_state(&node, &token, started["id"].as_str().unwrap(), &["done"]).await;
+    }
+    assert_eq!(node.metrics(query).await, json!([2, 2]));
+    let export = node
+        .cli(&["export", "--site", SITE, "--range", "all"])
+        .stdout;
+    let export = String::from_utf8(export).unwrap();
+    assert!(export.contains("bob"), "{export}");
+    assert!(
+        !export.contains("jane") && !export.contains("mallory"),
         "{export}"
     );
 }

@@ -33,7 +33,16 @@ pub fn exclusions(erasure: &Erasure) -> Vec<Exclusion> {
                 id: *id,
                 visitors: erasure.visitors.clone(),
             });
-            std::iter::once(user).chain(devices).collect()
+            let other_ids = erasure.other_user_ids.iter().map(|id| {
+                exclusion(ExclusionSubject::User {
+                    id: *id,
+                    visitors: Vec::new(),
+                })
+            });
+            std::iter::once(user)
+                .chain(other_ids)
+                .chain(devices)
+                .collect()
         }
         ErasureSubject::Site => Vec::new(),
         ErasureSubject::Imports(sources) => {

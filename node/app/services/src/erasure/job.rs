@@ -8,6 +8,7 @@ mod coordinator;
 mod identity;
 mod in_place;
 mod order_copies;
+mod other_ids;
 mod purge;
 mod shared_devices;
 

@@ -11,7 +11,7 @@ use super::{
 use crate::{SiteView, StateError};
 
 impl SiteView {
-    /// Visits the key of each user with the links to its visitors, in no particular order, until `each` breaks.
+    /// Visits the key of each user with its links, in no particular order, until `each` breaks.
     ///
     /// # Errors
     ///
@@ -23,6 +23,24 @@ impl SiteView {
     ) -> Result<(), StateError> {
         self.ledger
             .for_each_person(rows, &mut |key, person| each(key, &person.links))
+    }
+
+    /// Returns the links of the user with this key.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read.
+    pub fn user_links(
+        &self,
+        user: u64,
+        rows: &dyn RowReader,
+    ) -> Result<Vec<VisitorLink>, StateError> {
+        Ok(self
+            .ledger
+            .people
+            .get(SiteRow::Person(user), rows)?
+            .links
+            .clone())
     }
 
     /// Returns the UTC hours that overlap `first..=last` and may have orders or refunds.

@@ -5,6 +5,7 @@ mod erasure;
 mod expired_sales;
 mod imported;
 mod lookup;
+mod merged_users;
 mod order;
 mod order_ids;
 mod person;
@@ -26,11 +27,13 @@ pub use expired_sales::{SalesKind, SalesTotal};
 use imported::ImportedRows;
 pub use imported::{TOTALS_ID_BITS, TotalsCatalog};
 pub use lookup::OrderSender;
+pub use merged_users::{Alias, MergedUsers};
 pub use order::CopyStatus;
 pub(crate) use order::{Order, OrderEvent, OrderInput, SenderKind, Statement};
 pub(crate) use order_ids::spellings;
 pub use person::VisitorLink;
-pub(crate) use person::{Join, Person, UserEvent, VisitorKind};
+pub(crate) use person::{Join, LinkTrust, Person, UserEvent, VisitorKind};
+pub use ringtail_proto::subject_hash::key_of;
 pub use sale::{ReportingCurrency, Sale, SaleOrigin};
 use table::Table;
 pub use visitor::Sighting;
@@ -67,11 +70,6 @@ pub(crate) struct Ledger {
     pub(crate) imported: ImportedRows,
     /// No entry after this one has changed the ledger.
     pub(crate) changed_at: LogIndex,
-}
-
-/// Returns the key of an order id or a user id.
-pub fn key_of(id: &[u8]) -> u64 {
-    xxhash_rust::xxh3::xxh3_64(id)
 }
 
 /// Returns the mark by which an order's event is found in its visit. `event` is the hash of the event's id.

@@ -13,9 +13,10 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
+use super::Alias;
 use crate::{DAY_MS, zone::MINUTE_MS};
 
-/// The maximum number of visitors of a user. The least recently seen one is dropped.
+/// The maximum number of links of a user. The least recently seen one is dropped, and unverified ones first.
 const LINKS_MAX: usize = 1_000;
 /// The maximum number of remembered minutes. The earliest one is dropped.
 const MINUTES_MAX: usize = 2_000;
@@ -35,26 +36,48 @@ pub(crate) struct Person {
     minutes: Vec<UserEvent>,
 }
 
-/// A visitor id that occurred together with the user id.
+/// A visitor id or a former user id that occurred together with the user id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VisitorLink {
-    /// The visitor id.
+    /// The visitor id, or the key of the former user id.
     pub visitor: u64,
-    kind: LinkKind,
+    class: LinkClass,
     /// The time of the first event with both ids.
     pub first_ms: i64,
     /// The time of the last event with both ids.
     pub last_ms: i64,
 }
 
-/// Decides which visits a link joins. Rows store the first two variants like a boolean.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// The kind of a link and the trust in it. Rows store both in one byte, which is 0 or 1 before feature level 9.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(into = "u8", try_from = "u8")]
+struct LinkClass {
+    kind: LinkKind,
+    /// Whether all events of the link are known to have come without a key.
+    is_unverified: bool,
+}
+
+/// Decides which visits a link joins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum LinkKind {
     Daily,
     Lasting,
     /// Like `Lasting`, for an id that is known to be a device's own.
     Device,
     /// A device with many users sent this user id without a key, so the link joins no visits.
+    Doubtful,
+    /// The link names an id that the user had before, and not a visitor.
+    FormerUser,
+}
+
+/// How far an event that names a user is believed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LinkTrust {
+    /// The event came with a key, or before feature level 9.
+    Verified,
+    /// The event came without a key.
+    Unverified,
+    /// The event came without a key from a device with many users.
     Doubtful,
 }
 
@@ -89,6 +112,35 @@ pub(crate) struct Join {
     pub(crate) replaces_visitor: bool,
 }
 
+impl LinkClass {
+    const UNVERIFIED_BIT: u8 = 1 << 4;
+}
+
+impl From<LinkClass> for u8 {
+    fn from(class: LinkClass) -> Self {
+        class.kind as Self | (Self::from(class.is_unverified) * LinkClass::UNVERIFIED_BIT)
+    }
+}
+
+impl TryFrom<u8> for LinkClass {
+    type Error = &'static str;
+
+    fn try_from(code: u8) -> Result<Self, Self::Error> {
+        let kind = match code & !Self::UNVERIFIED_BIT {
+            0 => LinkKind::Daily,
+            1 => LinkKind::Lasting,
+            2 => LinkKind::Device,
+            3 => LinkKind::Doubtful,
+            4 => LinkKind::FormerUser,
+            _ => return Err("unknown kind of link"),
+        };
+        Ok(Self {
+            kind,
+            is_unverified: code & Self::UNVERIFIED_BIT != 0,
+        })
+    }
+}
+
 impl UserEvent {
     const fn key(&self) -> (i64, u64) {
         (self.time_ms.div_euclid(MINUTE_MS), self.visitor)
@@ -96,12 +148,35 @@ impl UserEvent {
 }
 
 impl VisitorLink {
+    fn new(visitor: u64, kind: LinkKind, trust: LinkTrust, time_ms: i64) -> Self {
+        Self {
+            visitor,
+            class: LinkClass {
+                kind,
+                is_unverified: trust != LinkTrust::Verified,
+            },
+            first_ms: time_ms,
+            last_ms: time_ms,
+        }
+    }
+
+    /// Returns the alias that a link of `user` records, or `None` if it names a visitor.
+    #[must_use]
+    pub fn as_alias(&self, user: u64) -> Option<Alias> {
+        (self.class.kind == LinkKind::FormerUser).then_some(Alias {
+            is_unverified: self.class.is_unverified,
+            time_ms: self.first_ms,
+            former: self.visitor,
+            user,
+        })
+    }
+
     /// Returns the period in which events join this visitor. It consists of whole days, so it rarely changes.
     const fn join_period(&self) -> Range<i64> {
-        let (before, after) = match self.kind {
+        let (before, after) = match self.class.kind {
             LinkKind::Daily => DAILY_JOIN_DAYS,
             LinkKind::Lasting | LinkKind::Device => LASTING_JOIN_DAYS,
-            LinkKind::Doubtful => return 0..0,
+            LinkKind::Doubtful | LinkKind::FormerUser => return 0..0,
         };
         (self.first_ms.div_euclid(DAY_MS) - before) * DAY_MS
             ..(self.last_ms.div_euclid(DAY_MS) + after + 1) * DAY_MS
@@ -111,12 +186,12 @@ impl VisitorLink {
     fn join(&self, event: UserEvent) -> Option<Join> {
         let visitor = self.visitor;
         let is_joined = visitor != event.visitor
-            && (self.kind != LinkKind::Daily || event.kind != VisitorKind::Daily)
+            && (self.class.kind != LinkKind::Daily || event.kind != VisitorKind::Daily)
             && self.join_period().contains(&event.time_ms);
         is_joined.then_some(Join {
             event,
             visitor,
-            replaces_visitor: self.kind == LinkKind::Device
+            replaces_visitor: self.class.kind == LinkKind::Device
                 && event.kind == VisitorKind::UserOnDevice,
         })
     }
@@ -124,37 +199,16 @@ impl VisitorLink {
 
 impl Person {
     /// Links the visitor of an event to the user, and adds the resulting joins of earlier events.
-    pub(crate) fn link(&mut self, event: UserEvent, is_doubtful: bool, joins: &mut Vec<Join>) {
-        let mut link = VisitorLink {
-            visitor: event.visitor,
-            kind: match event.kind {
-                _ if is_doubtful => LinkKind::Doubtful,
-                VisitorKind::Daily => LinkKind::Daily,
-                VisitorKind::Lasting | VisitorKind::UserOnDevice => LinkKind::Lasting,
-                VisitorKind::Device => LinkKind::Device,
-            },
-            first_ms: event.time_ms,
-            last_ms: event.time_ms,
+    pub(crate) fn link(&mut self, event: UserEvent, trust: LinkTrust, joins: &mut Vec<Join>) {
+        let kind = match event.kind {
+            _ if trust == LinkTrust::Doubtful => LinkKind::Doubtful,
+            VisitorKind::Daily => LinkKind::Daily,
+            VisitorKind::Lasting | VisitorKind::UserOnDevice => LinkKind::Lasting,
+            VisitorKind::Device => LinkKind::Device,
         };
-        let position = self
-            .links
-            .partition_point(|known| known.visitor < event.visitor);
-        let before = match self.links.get_mut(position) {
-            Some(known) if known.visitor == event.visitor => {
-                link.kind = match (known.kind, link.kind) {
-                    (kind, LinkKind::Doubtful) | (LinkKind::Doubtful, kind) => kind,
-                    (known, new) => known.max(new),
-                };
-                link.first_ms = link.first_ms.min(known.first_ms);
-                link.last_ms = link.last_ms.max(known.last_ms);
-                Some(std::mem::replace(known, link))
-            }
-            _ => {
-                self.links.insert(position, link);
-                None
-            }
-        };
-        let reach = |link: VisitorLink| (link.join_period(), link.kind);
+        let mut link = VisitorLink::new(event.visitor, kind, trust, event.time_ms);
+        let before = self.merge_link(&mut link);
+        let reach = |link: VisitorLink| (link.join_period(), link.class.kind);
         if before.map(reach) != Some(reach(link)) && !self.is_shared_at(event.time_ms) {
             let is_new = |join: &Join| {
                 let known = before.and_then(|before| before.join(join.event));
@@ -163,10 +217,54 @@ impl Person {
             let all = self.minutes.iter().filter_map(|event| link.join(*event));
             joins.extend(all.filter(is_new));
         }
-        if self.links.len() > LINKS_MAX {
-            let oldest = self.links.iter().min_by_key(|link| link.last_ms).copied();
-            self.links.retain(|link| Some(*link) != oldest);
+        self.limit_links();
+    }
+
+    /// Records the key of an id that the user had before.
+    pub(crate) fn link_former_user(&mut self, key: u64, trust: LinkTrust, time_ms: i64) {
+        self.merge_link(&mut VisitorLink::new(
+            key,
+            LinkKind::FormerUser,
+            trust,
+            time_ms,
+        ));
+        self.limit_links();
+    }
+
+    /// Stores a link after combining it with the known link of its visitor, and returns that earlier link.
+    fn merge_link(&mut self, link: &mut VisitorLink) -> Option<VisitorLink> {
+        let position = self
+            .links
+            .partition_point(|known| known.visitor < link.visitor);
+        match self.links.get_mut(position) {
+            Some(known) if known.visitor == link.visitor => {
+                link.class.kind = match (known.class.kind, link.class.kind) {
+                    (kind, LinkKind::Doubtful) | (LinkKind::Doubtful, kind) => kind,
+                    (known, new) => known.max(new),
+                };
+                link.class.is_unverified &= known.class.is_unverified;
+                link.first_ms = link.first_ms.min(known.first_ms);
+                link.last_ms = link.last_ms.max(known.last_ms);
+                Some(std::mem::replace(known, *link))
+            }
+            _ => {
+                self.links.insert(position, *link);
+                None
+            }
         }
+    }
+
+    fn limit_links(&mut self) {
+        if self.links.len() > LINKS_MAX {
+            let rank = |link: &&VisitorLink| (!link.class.is_unverified, link.last_ms);
+            let least = self.links.iter().min_by_key(rank).copied();
+            self.links.retain(|link| Some(*link) != least);
+        }
+    }
+
+    /// Returns true if an event with a key may have named the user.
+    pub(super) fn is_verified(&self) -> bool {
+        self.links.iter().any(|link| !link.class.is_unverified)
     }
 
     /// Records an event without a device, and adds its joins.
@@ -218,5 +316,26 @@ impl Person {
     pub(super) fn remove_before(&mut self, time_ms: i64) {
         self.links.retain(|link| link.last_ms >= time_ms);
         self.minutes.retain(|event| event.time_ms >= time_ms);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn class_of_a_link_keeps_its_stored_byte() {
+        for (kind, trust, code) in [
+            (LinkKind::Daily, LinkTrust::Verified, 0),
+            (LinkKind::Lasting, LinkTrust::Verified, 1),
+            (LinkKind::Device, LinkTrust::Unverified, 18),
+            (LinkKind::Doubtful, LinkTrust::Doubtful, 19),
+            (LinkKind::FormerUser, LinkTrust::Verified, 4),
+        ] {
+            let (link, row) = (VisitorLink::new(7, kind, trust, 0), [7, code, 0, 0]);
+            assert_eq!(postcard::to_extend(&link, Vec::new()).unwrap(), row);
+            assert_eq!(postcard::from_bytes(&row), Ok(link));
+        }
+        assert!(postcard::from_bytes::<VisitorLink>(&[7, 5, 0, 0]).is_err());
     }
 }

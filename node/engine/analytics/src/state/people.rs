@@ -6,7 +6,7 @@ use ringtail_proto::{
 
 use super::{error::StateError, event_fields::EventFields, site_state::SiteState};
 use crate::{
-    ledger::{UserEvent, VisitorKind, key_of},
+    ledger::{LinkTrust, UserEvent, VisitorKind, key_of},
     visit::applied_event::AppliedEvent,
     zone::MINUTE_MS,
 };
@@ -35,7 +35,11 @@ impl SiteState {
             (true, true) if event.has_device() => VisitorKind::UserOnDevice,
             (true, true) => VisitorKind::Lasting,
         };
-        let mut is_doubtful = false;
+        let mut trust = if flags.has_unverified_user() {
+            LinkTrust::Unverified
+        } else {
+            LinkTrust::Verified
+        };
         // An id that stands for the user is not a device.
         if flags.is_level_9()
             && !is_absent
@@ -43,7 +47,9 @@ impl SiteState {
         {
             let visitor = self.ledger_mut().visitor_mut(event.visitor, rows)?;
             visitor.record(user, event.time_ms);
-            is_doubtful = flags.has_unverified_user() && visitor.is_crowded(event.time_ms);
+            if trust == LinkTrust::Unverified && visitor.is_crowded(event.time_ms) {
+                trust = LinkTrust::Doubtful;
+            }
         }
         let user_event = |visitor| UserEvent {
             time_ms: event.time_ms,
@@ -52,11 +58,19 @@ impl SiteState {
         };
         let mut joins = Vec::new();
         let person = self.ledger_mut().person_mut(user, rows)?;
-        person.link(user_event(event.visitor), is_doubtful, &mut joins);
+        person.link(user_event(event.visitor), trust, &mut joins);
         if event.visitor_previous != 0 {
-            person.link(user_event(event.visitor_previous), is_doubtful, &mut joins);
+            person.link(user_event(event.visitor_previous), trust, &mut joins);
         }
-        if flags.follows_user() && !is_absent && !is_doubtful && event.role() != EventRole::Identify
+        if let Some(former) = event.extras.as_ref().and_then(|extras| extras.former_user)
+            && flags.is_level_9()
+        {
+            person.link_former_user(former, trust, event.time_ms);
+        }
+        if flags.follows_user()
+            && !is_absent
+            && trust != LinkTrust::Doubtful
+            && event.role() != EventRole::Identify
         {
             person.add_event_without_device(user_event(event.visitor), &mut joins);
         }

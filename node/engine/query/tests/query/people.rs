@@ -1,6 +1,7 @@
 //! Tests of users, and of new and returning visitors.
 
 use ringtail_api_model::AnalysisKind;
+use ringtail_proto::subject_hash::key_of;
 use serde_json::{Value, json};
 
 use crate::site::{Hit, TestSite, hit, in_march};
@@ -158,4 +159,92 @@ fn the_first_source_can_come_from_the_second_hour_of_the_first_visit() {
     site.send(&[assignment, view(1, 1).later(3_601).from("Ads"), view(3, 1)]);
     let query = in_march(&["visits"], &["visit:first_source"], json!([]));
     assert_eq!(site.table(query), "Ads: 2\n");
+}
+
+/// Returns an order that a user places on a device of the same number as the day.
+fn order(day: u64, user: &'static str) -> Hit {
+    let order = view(day, day).by_user(user).named("purchase");
+    order.with_extras(json!({"order_id": day.to_string()}))
+}
+
+fn alias(former: &str, user: &'static str) -> Hit {
+    let login = view(3, key_of(former.as_bytes()) >> 1).named("identify");
+    let extras = json!({"former_user": key_of(former.as_bytes())});
+    login.by_user(user).with_extras(extras)
+}
+
+/// Checks the numbers of users and buyers after the events have arrived in their order and in the opposite one.
+#[track_caller]
+fn check_people(hits: &[Hit], people: u64) {
+    for is_reversed in [false, true] {
+        let (mut site, mut hits) = (TestSite::new("UTC"), Vec::from_iter(hits.chunks(1)));
+        if is_reversed {
+            hits.reverse();
+        }
+        for hit in hits {
+            site.send(hit);
+            site.restart();
+        }
+        assert_eq!(
+            site.table(in_march(&["users", "buyers"], &[], json!([]))),
+            format!(": {people} {people}\n"),
+            "reversed: {is_reversed}"
+        );
+    }
+}
+
+#[test]
+fn aliases_with_a_key_merge_users_and_each_id_is_replaced_once() {
+    for (aliases, people) in [
+        (&[("ada", "bea")][..], 2),
+        (&[("ada", "bea"), ("bea", "cat")], 1),
+        (&[("ada", "bea"), ("ada", "cat")], 2),
+        (&[("ada", "bea"), ("bea", "ada")], 2),
+        (&[("kiosk-4", "ada"), ("kiosk-4", "bea")], 3),
+    ] {
+        let mut hits = vec![order(1, "ada"), order(2, "bea"), order(3, "cat")];
+        hits.extend(aliases.iter().map(|(former, user)| alias(former, user)));
+        check_people(&hits, people);
+    }
+}
+
+#[test]
+fn an_alias_without_a_key_replaces_only_an_id_that_no_key_has_named() {
+    for (aliases, people) in [
+        (&[("guest-7", "ada")][..], 2),
+        (&[("ada", "bea")], 3),
+        (&[("ada", "guest-7")], 3),
+        (&[("guest-7", "ada"), ("guest-7", "bea")], 2),
+    ] {
+        let keyless = order(3, "guest-7").unverified();
+        let mut hits = vec![order(1, "ada"), order(2, "bea"), keyless];
+        hits.extend(
+            aliases
+                .iter()
+                .map(|(former, user)| alias(former, user).unverified()),
+        );
+        check_people(&hits, people);
+    }
+}
+
+#[test]
+fn a_merged_user_has_one_history_under_both_ids() {
+    let mut site = TestSite::new("UTC");
+    site.send(&[
+        view(1, 1).from("Ads").by_user("ada"),
+        view(2, 1).by_user("bea"),
+        view(3, 2).by_user("bea"),
+        alias("ada", "bea"),
+    ]);
+    let history = ["visit:number", "visit:first_source"];
+    assert_eq!(
+        site.table(in_march(&["visits"], &history, json!([]))),
+        "1 | Ads: 1\n2 | Ads: 1\n3 | Ads: 1\n"
+    );
+    for user in ["ada", "bea"] {
+        let list = site
+            .at("2026-04-01T00:00:00Z")
+            .analysis(AnalysisKind::Visits, json!({"user_id": user}));
+        assert_eq!(list["visits"].as_array().unwrap().len(), 3, "{list}");
+    }
 }

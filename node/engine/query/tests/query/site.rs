@@ -185,6 +185,12 @@ impl Hit {
         self
     }
 
+    /// Marks the hit's user as named without a key.
+    pub(crate) const fn unverified(mut self) -> Self {
+        self.flags |= EventFlags::UNVERIFIED_USER;
+        self
+    }
+
     /// Sets the extras from their stored form.
     pub(crate) fn with_extras(mut self, extras: Value) -> Self {
         self.flags |= EventFlags::LEVEL_7;

@@ -7,9 +7,9 @@ use std::{
 
 use ringtail_analytics::{
     Sale,
-    block::{HitKind, IdMap, key_of, parse_rate},
+    block::{HitKind, IdMap, parse_rate},
 };
-use ringtail_proto::{CurrencyCode, UnixMillis, is_placeholder_id};
+use ringtail_proto::{CurrencyCode, UnixMillis};
 
 use super::{
     analyzer::AnalysisSource,
@@ -158,15 +158,12 @@ impl<'a> ConversionReader<'a> {
         visit: &Visit<'_, '_>,
         conversion: &Conversion,
     ) -> Result<u64, ScanError> {
-        let order = if visit.is_on_shared_device() {
-            self.orders.order(visit, &conversion.event)?
-        } else {
-            None
+        let Some(links) = visit.links_if_shared() else {
+            return Ok(visit.person());
         };
-        let user = order
-            .map(|order| order.user_id.as_bytes())
-            .filter(|id| !is_placeholder_id(id));
-        Ok(user.map_or(visit.person(), key_of))
+        let order = self.orders.order(visit, &conversion.event)?;
+        let user = order.and_then(|order| links.stated_user(&order.user_id));
+        Ok(user.unwrap_or_else(|| visit.person()))
     }
 
     /// Returns a visit's conversions in a period, in order.

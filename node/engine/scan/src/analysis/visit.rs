@@ -8,7 +8,7 @@ use ringtail_analytics::{
 };
 
 use crate::{
-    ScanError, SiteVisits,
+    ScanError, SiteVisits, UserLinks,
     people::has_lasting_id,
     refs::{EventRef, ValueRef, VisitRef},
     site_visits::row_error_for,
@@ -104,10 +104,13 @@ impl<'v, 'w> Visit<'v, 'w> {
     }
 
     pub(super) fn is_on_shared_device(&self) -> bool {
-        self.visits
-            .people
-            .as_ref()
-            .is_some_and(|people| people.links.is_shared(self.key.visitor))
+        self.links_if_shared().is_some()
+    }
+
+    /// Returns the site's links if the visit's device has several users.
+    pub(super) fn links_if_shared(&self) -> Option<&UserLinks> {
+        let links = &*self.visits.people.as_ref()?.links;
+        links.is_shared(self.key.visitor).then_some(links)
     }
 
     /// Returns whether the person can be recognized on another day. It needs the events' details.

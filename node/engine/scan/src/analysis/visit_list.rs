@@ -181,7 +181,10 @@ impl Analyzer<'_> {
         );
         let users = person
             .zip(self.source.people.as_ref())
-            .map(|(visitor, people)| people.links.users_of(visitor));
+            .map(|(key, people)| {
+                let links = &people.links;
+                links.users_of(key).chain([links.merged.current(key)])
+            });
         let people: Vec<u64> = users.into_iter().flatten().chain(person).collect();
         let contributes =
             |it: &Contribution| it.value != 0.0 || query.includes_base && it.base > 0.0;

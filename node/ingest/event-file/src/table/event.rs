@@ -180,6 +180,7 @@ impl<'a> Cells<'a> {
             order: read_order_details(self.get(Field::OrderDetails))
                 .map_err(|cause| self.error(Field::OrderDetails, cause))?,
             sent_name: self.text(Field::SentName).into(),
+            former_user: None,
         })
     }
 

@@ -235,10 +235,14 @@ fn link<'a>(event: &SdkEvent<'a>, distinct_id: Value<'a>, properties: Value<'a>,
     let mut merged = merged.elements();
     if let Some((one, other)) = merged.next().zip(merged.next()) {
         emit(event.link(as_visitor(one), other));
-        return emit(event.link(as_visitor(other), one));
+        return emit(event.alias(as_visitor(other), other, one));
     }
     let visitor = as_visitor(device.or(anonymous).or(former).or(distinct_id));
-    emit(event.link(visitor, identified.or(alias).or(event.user)));
+    if alias.is_present() && !identified.is_present() {
+        emit(event.alias(visitor, distinct_id, alias));
+    } else {
+        emit(event.link(visitor, identified.or(event.user)));
+    }
 }
 
 fn read_profile<'a>(json: Value<'a>, batch_defaults: &SdkEvent<'a>) -> SdkEvent<'a> {

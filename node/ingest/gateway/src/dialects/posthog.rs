@@ -203,11 +203,11 @@ fn link<'a>(event: &SdkEvent<'a>, context: &Context<'a>, properties: Value<'a>, 
     if !alias.is_present() {
         emit(event.link(device.or(anonymous_id.unless(COOKIELESS)), own));
     } else if device.is_present() {
-        emit(event.link(device, alias));
+        emit(event.alias(device, own, alias));
     } else {
-        // Either id may be the user's.
+        // Either id may be the user's. PostHog merges the alias into the distinct id.
         emit(event.link(own, alias));
-        emit(event.link(alias, own));
+        emit(event.alias(alias, alias, own));
     }
 }
 

@@ -138,6 +138,7 @@ fn read<'a>(
         "identify" | "i" => EventKind::Identify,
         "alias" | "a" => {
             event.visitor = previous_id.or(event.visitor);
+            event.former_user = previous_id;
             EventKind::Identify
         }
         "group" | "g" => EventKind::Unmapped,

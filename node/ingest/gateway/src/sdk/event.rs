@@ -49,6 +49,8 @@ pub(crate) struct SdkEvent<'a> {
     /// The anonymous id of the device.
     pub(crate) visitor: Value<'a>,
     pub(crate) user: Value<'a>,
+    /// An id that `user` replaces. It may be anonymous or a user's.
+    pub(crate) former_user: Value<'a>,
     /// The person's user agent and address, if the event states them.
     pub(crate) user_agent: Value<'a>,
     pub(crate) ip: Value<'a>,
@@ -182,6 +184,19 @@ impl<'a> SdkEvent<'a> {
             visitor,
             user,
             ..self.with_kind(EventKind::Identify)
+        }
+    }
+
+    /// Like [`Self::link`], and also merges the user with the id `former_user`, if there is one, into `user`.
+    pub(crate) fn alias(
+        &self,
+        visitor: Value<'a>,
+        former_user: Value<'a>,
+        user: Value<'a>,
+    ) -> Self {
+        Self {
+            former_user,
+            ..self.link(visitor, user)
         }
     }
 }

@@ -4,7 +4,7 @@ use std::{borrow::Cow, net::IpAddr};
 
 use percent_encoding::{AsciiSet, CONTROLS, NON_ALPHANUMERIC, utf8_percent_encode};
 use ringtail_fields::NO_CURRENCY;
-use ringtail_proto::{EventExtras, EventRole, UnixMillis, Vendor, is_placeholder_id};
+use ringtail_proto::{EventExtras, EventRole, UnixMillis, Vendor, is_placeholder_id, subject_hash};
 
 use super::{DerivedIds, EventKind, SdkEvent, Value, event::CAMPAIGN_PARAMETERS, time};
 use crate::{
@@ -59,7 +59,7 @@ impl<'a> SdkSender<'a> {
             EventKind::Invalid(error) => return Err(error),
             EventKind::Unmapped => return Ok(None),
             EventKind::Identify if hit.user_id.is_none() => return Ok(None),
-            EventKind::Identify => hit.name = Cow::Borrowed("identify"),
+            EventKind::Identify => set_login(&event, &mut hit),
             EventKind::Engagement => set_engagement(&event, &mut hit),
             EventKind::PageView | EventKind::Screen(_) if event.title.is_present() => {
                 hit.extras_mut().title = event.title.text().into_owned();
@@ -230,6 +230,14 @@ impl<'a> SdkSender<'a> {
             ("", _) => "USD",
             (currency, _) => currency,
         }
+    }
+}
+
+fn set_login(event: &SdkEvent<'_>, hit: &mut Hit<'_>) {
+    hit.name = Cow::Borrowed("identify");
+    let former = event.former_user.text();
+    if !is_placeholder_id(former.as_bytes()) && hit.user() != Some(&former) {
+        hit.extras_mut().former_user = Some(subject_hash::key_of(former.as_bytes()));
     }
 }
 

@@ -54,6 +54,7 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
         } else {
             sent.sent_name.clone()
         },
+        former_user: sent.former_user.filter(|_| !site.lacks_order_records),
     };
     builder.extras = extras.encode();
     Ok(())

@@ -26,7 +26,7 @@ use actix_web::{
 };
 use base64::Engine as _;
 use ringtail_gateway::{configure, hash_client_id};
-use ringtail_proto::{Event, EventExtras, EventId, SiteId};
+use ringtail_proto::{Event, EventExtras, EventId, SiteId, subject_hash::key_of};
 use serde_json::Value;
 
 use crate::support::{BROWSER, NOW, TestGateway};
@@ -170,6 +170,11 @@ fn describe(site: SiteId, event: &Event) -> String {
         .as_deref()
         .and_then(|json| EventExtras::decode(json.as_bytes()));
     let extras = extras.unwrap_or_default();
+    let is_former = |id: &&str| extras.former_user == Some(key_of(id.as_bytes()));
+    add(
+        "former=",
+        VISITORS.into_iter().find(is_former).unwrap_or_default(),
+    );
     add("order=", &extras.order_id);
     add("", if extras.trusted { "trusted" } else { "" });
     for item in &extras.items {

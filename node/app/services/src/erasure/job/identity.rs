@@ -23,13 +23,16 @@ pub(super) struct ResolvedIdentity {
     pub(super) visitors: BTreeSet<u64>,
     /// The user's periods on the devices that others use too. These devices are not among `visitors`.
     pub(super) shared_devices: Vec<DeviceSpan>,
+    /// The hashes of the other ids that aliases have given the user.
+    pub(super) other_user_ids: BTreeSet<[u8; 16]>,
     /// Events up to this time are erased.
     pub(super) until: UnixMillis,
 }
 
 impl ResolvedIdentity {
     pub(super) fn exceeds_limit(&self) -> bool {
-        self.visitors.len() + self.shared_devices.len() > ERASED_VISITORS_MAX
+        self.visitors.len() + self.shared_devices.len() + self.other_user_ids.len()
+            > ERASED_VISITORS_MAX
     }
 
     pub(super) fn into_command(self, erasure: ErasureId) -> MetadataCommand {
@@ -38,7 +41,7 @@ impl ResolvedIdentity {
             self.shared_devices,
             self.until,
         );
-        if shared_devices.is_empty() {
+        if shared_devices.is_empty() && self.other_user_ids.is_empty() {
             MetadataCommand::ResolveErasure {
                 erasure,
                 visitors,
@@ -49,6 +52,7 @@ impl ResolvedIdentity {
                 erasure,
                 visitors,
                 shared_devices,
+                other_user_ids: Vec::from_iter(self.other_user_ids),
                 until,
             }
         }
@@ -59,6 +63,7 @@ impl ResolvedIdentity {
         exclusions(&Erasure {
             visitors: self.visitors.iter().copied().collect(),
             shared_devices: self.shared_devices.clone(),
+            other_user_ids: self.other_user_ids.iter().copied().collect(),
             until: UnixMillis(i64::MAX),
             ..erasure.clone()
         })
@@ -82,12 +87,21 @@ impl ErasureJob {
         let mut identity = ResolvedIdentity {
             visitors: BTreeSet::new(),
             shared_devices: Vec::new(),
+            other_user_ids: BTreeSet::new(),
             until: UnixMillis(erasure.requested_at.0 + AHEAD_MS_MAX),
         };
         if let ErasureSubject::User(user) = &erasure.subject {
-            identity = self
-                .with_linked_visitors(identity, erasure, user, end)
+            identity.visitors = self.previously_linked_visitors(erasure.site, *user)?;
+            let users = BTreeSet::from([*user]);
+            let key = self
+                .add_linked_visitors(&mut identity, erasure.site, users, end)
                 .await?;
+            if let Some(key) = key {
+                let others = self.other_user_ids(erasure.site, key, end).await?;
+                identity.other_user_ids.clone_from(&others);
+                self.add_linked_visitors(&mut identity, erasure.site, others, end)
+                    .await?;
+            }
         }
         if !identity.exceeds_limit()
             && self
@@ -130,27 +144,35 @@ impl ErasureJob {
         Ok(searched.await?.1.filter(|latest| *latest >= future))
     }
 
-    async fn with_linked_visitors(
+    /// Adds the visitors of the events that name one of these users. Returns the ledger's key of such a user, or `None` if
+    /// there are no events.
+    async fn add_linked_visitors(
         &self,
-        mut identity: ResolvedIdentity,
-        erasure: &Erasure,
-        user: &[u8; 16],
+        identity: &mut ResolvedIdentity,
+        site: SiteId,
+        users: BTreeSet<[u8; 16]>,
         end: LogIndex,
-    ) -> Result<ResolvedIdentity, ErasureError> {
-        identity.visitors = self.previously_linked_visitors(erasure.site, *user)?;
+    ) -> Result<Option<u64>, ErasureError> {
+        if users.is_empty() {
+            return Ok(None);
+        }
         let _permit = self.searches.acquire().await;
-        let history = self.history(erasure.site, end)?;
-        let keys = [IndexKey::user(erasure.site, *user)];
-        let searched = history.search(&keys, (identity, *user), |(identity, user), row| {
-            let is_user = |id: &str| subject_hash::user(id.as_bytes()) == *user;
-            if !identity.exceeds_limit() && row.user_id.is_some_and(is_user) {
+        let history = self.history(site, end)?;
+        let keys = Vec::from_iter(users.iter().map(|user| IndexKey::user(site, *user)));
+        let state = (users, BTreeSet::new(), None);
+        let searched = history.search(&keys, state, |(users, visitors, key), row| {
+            if let Some(id) = row.user_id.map(str::as_bytes)
+                && visitors.len() <= ERASED_VISITORS_MAX
+                && users.contains(&subject_hash::user(id))
+            {
+                *key = Some(subject_hash::key_of(id));
                 let ids = row.visitor.into_iter().chain(row.visitor_previous);
-                identity
-                    .visitors
-                    .extend(ids.map(|id| subject_hash::visitor(id.0)));
+                visitors.extend(ids.map(|id| subject_hash::visitor(id.0)));
             }
         });
-        Ok(searched.await?.0)
+        let (_, visitors, key) = searched.await?;
+        identity.visitors.extend(visitors);
+        Ok(key)
     }
 
     /// Returns a site's history up to an entry that this node has applied.

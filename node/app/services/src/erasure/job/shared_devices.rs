@@ -40,13 +40,15 @@ impl ErasureJob {
                 .iter()
                 .map(|visitor| (*visitor, UserEvents::new())),
         );
+        let mut users = identity.other_user_ids.clone();
+        users.insert(user);
         let _permit = self.searches.acquire().await;
         let history = self.history(erasure.site, end)?;
-        let searched = history.search(&keys, (devices, user), |(devices, user), row| {
+        let searched = history.search(&keys, (devices, users), |(devices, users), row| {
             let Some(id) = row.user_id.map(str::as_bytes) else {
                 return;
             };
-            let is_erased = subject_hash::user(id) == *user;
+            let is_erased = users.contains(&subject_hash::user(id));
             for visitor in row.visitor.into_iter().chain(row.visitor_previous) {
                 if let Some(events) = devices.get_mut(&subject_hash::visitor(visitor.0))
                     && (is_erased || !is_placeholder_id(id))

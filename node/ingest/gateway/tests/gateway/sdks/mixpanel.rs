@@ -83,9 +83,9 @@ async fn each_form_of_a_login_links_the_device_to_the_user() {
             "pageview / visitor=a title=Home",
             "identify visitor=a user=u",
             "identify visitor=b user=u",
-            "identify visitor=a user=u",
+            "identify visitor=a user=u former=a",
             "identify visitor=u user=v",
-            "identify visitor=v user=u",
+            "identify visitor=v user=u former=v",
             "Paid visitor=a user=u",
             "Paid visitor=u user=u",
         ]

@@ -78,7 +78,7 @@ async fn the_newer_protocol_gets_a_result_for_each_event() {
         [
             "Seen visitor=a",
             "identify visitor=a user=u",
-            "identify visitor=u user=a",
+            "identify visitor=u user=a former=u",
             "Paid visitor=u user=u"
         ]
     );

@@ -35,7 +35,7 @@ async fn a_batch_has_calls_of_every_type() {
             "pageview /Pricing visitor=a from=radio//a&b title=Pricing",
             "pageview /Home visitor=a",
             "identify visitor=a user=u",
-            "identify visitor=b user=u",
+            "identify visitor=b user=u former=b",
             "add_to_cart visitor=a [M|Mug||1x19.9] name:Mug price:19.9 product_id:M sku:S",
             "begin_checkout visitor=a order_id:7 revenue:9",
             "purchase user=u 19.9 EUR order=7 [M|Mug||1x19.9] total:25",

@@ -1,0 +1,85 @@
+//! The user ids that aliases have merged into one user.
+//!
+//! Aliases are resolved for each query, so the result does not depend on their order of arrival. One without a key can
+//! only replace an id that no key has named, so it never merges two users of a shop's server.
+
+use std::collections::BTreeSet;
+
+use ringtail_proto::{RowReader, SiteRow};
+
+use crate::{SiteView, StateError, id_hash::IdMap};
+
+/// A statement that a user had another id before. Those with a key sort first, and then the earlier ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Alias {
+    /// Whether the alias has only come without a key.
+    pub is_unverified: bool,
+    pub(super) time_ms: i64,
+    pub(super) former: u64,
+    pub(super) user: u64,
+}
+
+/// The merged users of a site, by the keys of their ids.
+#[derive(Debug, Default)]
+pub struct MergedUsers {
+    /// The id that replaces each former one.
+    replacements: IdMap<u64, u64>,
+}
+
+impl MergedUsers {
+    /// Resolves aliases of a site.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read.
+    pub fn resolve(
+        mut aliases: Vec<Alias>,
+        view: &SiteView,
+        rows: &dyn RowReader,
+    ) -> Result<Self, StateError> {
+        aliases.sort_unstable();
+        let mut merged = Self::default();
+        for alias in aliases {
+            let user = merged.find(alias.user);
+            // The customers of a shared computer all replace the same anonymous id, so only its first alias counts.
+            if alias.former == user || merged.replacements.contains_key(&alias.former) {
+                continue;
+            }
+            let row = SiteRow::Person(alias.former);
+            if !(alias.is_unverified && view.ledger.people.get(row, rows)?.is_verified()) {
+                merged.replacements.insert(alias.former, user);
+            }
+        }
+        for former in Vec::from_iter(merged.replacements.keys().copied()) {
+            merged.find(former);
+        }
+        Ok(merged)
+    }
+
+    /// Returns the end of a chain of replacements, and points the ids along the chain directly at it.
+    fn find(&mut self, mut key: u64) -> u64 {
+        let mut current = key;
+        while let Some(next) = self.replacements.get(&current) {
+            current = *next;
+        }
+        while let Some(next) = self.replacements.get_mut(&key) {
+            key = std::mem::replace(next, current);
+        }
+        current
+    }
+
+    /// Returns the key under which reports count a user.
+    #[must_use]
+    pub fn current(&self, user: u64) -> u64 {
+        self.replacements.get(&user).copied().unwrap_or(user)
+    }
+
+    /// Returns the keys of a user's other ids.
+    #[must_use]
+    pub fn other_ids(&self, user: u64) -> BTreeSet<u64> {
+        let current = self.current(user);
+        let replaced = self.replacements.iter().filter(|(_, to)| **to == current);
+        let all = replaced.map(|(former, _)| *former).chain([current]);
+        all.filter(|key| *key != user).collect()
+    }
+}
