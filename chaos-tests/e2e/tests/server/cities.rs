@@ -42,7 +42,8 @@ fn install((installer, arguments): (Tool, &str), package: &str) -> PathBuf {
     folder
 }
 
-/// Returns the locations of a private address, of the University of Minnesota and of RIPE's IPv6 network.
+/// Returns the locations of a private address, of the University of Minnesota and of RIPE's IPv6 network. Both cities
+/// have namesakes, so their names include their areas.
 async fn locations(file: &Path) -> Value {
     let node = node_with_site(Host::InProcess, "UTC", &[(SETTING, file.to_str().unwrap())]).await;
     let addresses = ["10.0.0.1", "128.101.101.101", "2001:67c:2e8::1"];
@@ -86,8 +87,8 @@ async fn geolite2_has_region_codes_and_damage_is_detected() {
         locations(&file).await,
         json!([
             [UNSET, UNSET, UNSET, 1],
-            ["NL", "NL-NH", "Amsterdam", 1],
-            ["US", "US-MN", "Minneapolis", 1]
+            ["NL", "NL-NH", "Amsterdam, NL-NH", 1],
+            ["US", "US-MN", "Minneapolis, US-MN", 1]
         ])
     );
 
@@ -108,8 +109,8 @@ async fn db_ip_has_region_names() {
         locations(&file).await,
         json!([
             [UNSET, UNSET, UNSET, 1],
-            ["NL", "North Holland", "Amsterdam", 1],
-            ["US", "Minnesota", "Minneapolis", 1]
+            ["NL", "North Holland", "Amsterdam, North Holland NL", 1],
+            ["US", "Minnesota", "Minneapolis, Minnesota US", 1]
         ])
     );
 }
@@ -124,7 +125,7 @@ async fn flat_ipv4_database_falls_back_to_countries_for_ipv6() {
         json!([
             [UNSET, UNSET, UNSET, 1],
             ["NL", UNSET, UNSET, 1],
-            ["US", "Minnesota", "Minneapolis", 1]
+            ["US", "Minnesota", "Minneapolis, Minnesota US", 1]
         ])
     );
 }
