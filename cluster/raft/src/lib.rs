@@ -18,6 +18,7 @@
 
 mod applied_state;
 mod candidacy;
+mod channel;
 mod convert;
 mod entry_traces;
 mod error;

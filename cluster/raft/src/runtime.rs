@@ -10,6 +10,8 @@ use openraft_rt_tokio::TokioRuntime;
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
 
+use crate::channel::Channel;
+
 thread_local! {
     static SEED: Cell<Option<u64>> = const { Cell::new(None) };
 }
@@ -19,7 +21,7 @@ pub fn seed_timeouts_on_this_thread(seed: u64) {
     SEED.set(Some(seed));
 }
 
-/// Delegates to Tokio, except for random number generation.
+/// Delegates to Tokio, except for random number generation and the request channel.
 #[derive(Debug)]
 pub(crate) struct Runtime(TokioRuntime);
 
@@ -32,7 +34,7 @@ impl AsyncRuntime for Runtime {
     type Timeout<R, T: Future<Output = R> + OptionalSend> =
         <TokioRuntime as AsyncRuntime>::Timeout<R, T>;
     type ThreadLocalRng = SmallRng;
-    type Mpsc = <TokioRuntime as AsyncRuntime>::Mpsc;
+    type Mpsc = Channel;
     type Watch = <TokioRuntime as AsyncRuntime>::Watch;
     type Oneshot = <TokioRuntime as AsyncRuntime>::Oneshot;
     type Mutex<T: OptionalSend + 'static> = <TokioRuntime as AsyncRuntime>::Mutex<T>;
