@@ -39,8 +39,11 @@ use times::Times;
 const TESTS_PER_CORE: usize = 2;
 /// While the CPUs are idle, this many times more tests may start. The slowest tests start first, and most of them only wait.
 const IDLE_FACTOR: usize = 3;
-/// Several times the duration of the slowest test on two cores.
-const TEST_TIMEOUT: Duration = Duration::from_secs(40 * 60);
+/// Several times the duration of the slowest default test on two cores. A test that hangs must be killed, and its output
+/// printed, well before CI reaches its own limit.
+const TEST_TIMEOUT: Duration = Duration::from_secs(12 * 60);
+/// The timeout of a run that includes slow tests, one of which builds the product again.
+const SLOW_TEST_TIMEOUT: Duration = Duration::from_secs(40 * 60);
 
 /// Runs the selected tests. A failure does not stop the run, so that one run reports all failures.
 pub(crate) fn test(workspace: &Workspace, selection: &Selection) -> anyhow::Result<()> {
@@ -66,10 +69,16 @@ pub(crate) fn run_tests(
 ) -> anyhow::Result<()> {
     let (mut candidates, cases) = plan(workspace, build, selection)?;
     selection.ensure_matches(&candidates)?;
+    let is_slow = |test: &Candidate| test.is_slow && selection.selects(test);
+    let timeout = if candidates.iter().any(is_slow) {
+        SLOW_TEST_TIMEOUT
+    } else {
+        TEST_TIMEOUT
+    };
     candidates.retain(|test| selection.leaves_out(test));
     steps.run("tests", || {
         let summary = Summary {
-            ended: run_all(workspace, cases)?,
+            ended: run_all(workspace, cases, timeout)?,
             left_out: candidates,
         };
         if selection.is_in_process_only {
@@ -99,7 +108,7 @@ pub(crate) fn generated_files(workspace: &Workspace, build: &Build) -> anyhow::R
     };
     let (candidates, cases) = plan(workspace, build, &selection)?;
     selection.ensure_matches(&candidates)?;
-    check_all_passed(&run_all(workspace, cases)?)
+    check_all_passed(&run_all(workspace, cases, TEST_TIMEOUT)?)
 }
 
 /// `cargo xtask run-check`: runs one check in this process.
@@ -189,7 +198,11 @@ fn plan(
 }
 
 /// Runs the cases until all have finished or an interrupt arrives.
-fn run_all(workspace: &Workspace, mut cases: Vec<Case>) -> anyhow::Result<Vec<CaseResult>> {
+fn run_all(
+    workspace: &Workspace,
+    mut cases: Vec<Case>,
+    timeout: Duration,
+) -> anyhow::Result<Vec<CaseResult>> {
     if cases
         .iter()
         .any(|case| matches!(case.suite, Suite::Web | Suite::Browser))
@@ -202,7 +215,7 @@ fn run_all(workspace: &Workspace, mut cases: Vec<Case>) -> anyhow::Result<Vec<Ca
     let pool = Pool {
         concurrency,
         extra_when_idle: IDLE_FACTOR * concurrency,
-        timeout: TEST_TIMEOUT,
+        timeout,
         folder: workspace.target.join("test-output"),
     };
     // Each test has its own process group, so ctrl-C only reaches this process.
