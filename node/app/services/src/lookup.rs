@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ringtail_api_model::{EventDocument, EventVisitDocument, LoggedEventDocument};
 use ringtail_gateway::{Gateway, parse_event_id};
-use ringtail_history::{HistoryError, SiteHistory};
+use ringtail_history::HistoryError;
 use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::Scope;
 use ringtail_partition::{Partitions, ReplaySlice, SiteChange};
@@ -152,15 +152,9 @@ impl EventLookupService {
         if let Ok((slices, _)) = self.partitions.logged_slices(site, before, index).await {
             return Ok(find(&slices));
         }
-        let history = SiteHistory {
-            partitions: Arc::clone(&self.partitions),
-            archive: self
-                .archive_service
-                .archive()
-                .ok_or(HistoryError::ArchiveUnavailable)?,
-            site,
-            through: index,
-        };
+        let history = self
+            .archive_service
+            .site_history(&self.partitions, site, index)?;
         let mut replay = history.replay_last();
         while let Some(slices) = replay.next().await? {
             if let Some(found) = find(&slices) {

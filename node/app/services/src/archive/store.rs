@@ -11,7 +11,7 @@ use ringtail_archive::{Archive, ArchiveError, ArchiveOptions};
 use ringtail_checkpoint::DiskFreeSpace;
 use ringtail_history::{
     ArchiveBacklog, Archiver, BuildProgress, DesiredGenerations, FreeSpaceGuard, GenerationBuilder,
-    GenerationReconciler, HistoryOptions, ObjectsService, PeerObjects,
+    GenerationReconciler, HistoryError, HistoryOptions, ObjectsService, PeerObjects, SiteHistory,
 };
 use ringtail_membership::{
     MissingArchiveFiles,
@@ -20,7 +20,7 @@ use ringtail_membership::{
 use ringtail_metadata::Metadata;
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
-use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteGeneration, stored::ArchiveObject};
+use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteGeneration, SiteId, stored::ArchiveObject};
 use ringtail_runtime::JobRunner;
 use tokio::sync::watch;
 
@@ -103,6 +103,21 @@ impl ArchiveService {
     /// Returns the archive, once it has been opened.
     pub fn archive(&self) -> Option<Arc<Archive>> {
         self.archive.borrow().clone()
+    }
+
+    /// Returns a site's history up to an entry that this node has applied.
+    pub(crate) fn site_history(
+        &self,
+        partitions: &Arc<Partitions>,
+        site: SiteId,
+        through: LogIndex,
+    ) -> Result<SiteHistory, HistoryError> {
+        Ok(SiteHistory {
+            partitions: Arc::clone(partitions),
+            archive: self.archive().ok_or(HistoryError::ArchiveUnavailable)?,
+            site,
+            through,
+        })
     }
 
     /// Returns the archive if one is configured, and opens it now if necessary.

@@ -1,6 +1,6 @@
 //! Resolution of the visitors that belong to an erased user. This runs once, before any data is deleted.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::collections::BTreeSet;
 
 use ringtail_analytics::{Exclusion, ExclusionFilter, ExclusionSubject, RuleSet};
 use ringtail_archive::IndexKey;
@@ -181,13 +181,8 @@ impl ErasureJob {
         site: SiteId,
         through: LogIndex,
     ) -> Result<SiteHistory, HistoryError> {
-        let archive = self.archive_service.archive();
-        Ok(SiteHistory {
-            partitions: Arc::clone(&self.partitions),
-            archive: archive.ok_or(HistoryError::ArchiveUnavailable)?,
-            site,
-            through,
-        })
+        self.archive_service
+            .site_history(&self.partitions, site, through)
     }
 
     /// Returns the visitors that an earlier erasure linked to the user. The linking events are gone, but a visitor who
