@@ -16,6 +16,7 @@ use crate::support::{
     TestNode,
     duckdb::duckdb,
     ring::{BROWSER, wait_until},
+    with_fields,
 };
 
 pub(super) const SITE: &str = "orders.test";
@@ -209,7 +210,7 @@ impl Shop<'_> {
                         self.add_visit(
                             start_ms + i64::from(number),
                             &device,
-                            &merged(&device, &user),
+                            &with_fields(device.clone(), user.clone()),
                         );
                     }
                 }
@@ -277,11 +278,7 @@ impl Shop<'_> {
 
     fn add(&mut self, name: &str, time_ms: i64, sender: &Value, fields: &Value) {
         let event = json!({"id": self.events.len(), "name": name, "time": time_ms});
-        self.events.push(merged(&merged(&event, sender), fields));
+        let event = with_fields(event, sender.clone());
+        self.events.push(with_fields(event, fields.clone()));
     }
-}
-
-pub(super) fn merged(object: &Value, added: &Value) -> Value {
-    let fields = [object, added].map(|object| object.as_object().unwrap().clone());
-    fields.into_iter().flatten().collect()
 }

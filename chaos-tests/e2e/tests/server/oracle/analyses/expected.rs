@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use super::cases::{AnalysisCase, sql_file};
 use crate::{
-    oracle::{DECIMAL_TOLERANCE, is_equal, orders::merged},
-    support::{TestNode, duckdb::duckdb},
+    oracle::{DECIMAL_TOLERANCE, is_equal},
+    support::{TestNode, duckdb::duckdb, with_fields},
 };
 
 /// An analysis with its expected response.
@@ -91,7 +91,7 @@ impl ExpectedAnalysis {
                 Err(format!("{route} {body}\n    {response}"))
             }
         };
-        let body = merged(scope, options);
+        let body = with_fields(scope.clone(), options.clone());
         let (control, first) = (&options["control"], &self.response["variants"][0]["label"]);
         if control.is_string() && first.is_string() && control != first {
             return match send(route, &body).await {
@@ -117,11 +117,11 @@ impl ExpectedAnalysis {
         if self.cell.is_null() {
             return Ok(());
         }
-        let cell = merged(
-            &json!({"report": route, "options": options}),
-            &self.cell["fields"],
+        let cell = with_fields(
+            json!({"report": route, "options": options}),
+            self.cell["fields"].clone(),
         );
-        let body = merged(scope, &json!({"cell": cell, "compare": null}));
+        let body = with_fields(scope.clone(), json!({"cell": cell, "compare": null}));
         let mut response = send("visits", &body).await?;
         let start_ms = |visit: &Value| {
             visit["start"]

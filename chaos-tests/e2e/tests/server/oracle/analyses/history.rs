@@ -4,7 +4,10 @@ use rand::{Rng as _, seq::IndexedRandom as _};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
-use crate::oracle::{HOUR_MS, orders::merged, shop::AGENTS};
+use crate::{
+    oracle::{HOUR_MS, shop::AGENTS},
+    support::with_fields,
+};
 
 pub(super) const SITE: &str = "paths.test";
 pub(super) const ZONE: &str = "Europe/Berlin";
@@ -68,9 +71,9 @@ impl History<'_> {
         }
         starts.sort_unstable();
         let device = |number| {
-            merged(
-                &browser(number),
-                &json!({"visitor": format!("device {person} {number}"), "language": (["de", "nl"][number])}),
+            with_fields(
+                browser(number),
+                json!({"visitor": format!("device {person} {number}"), "language": (["de", "nl"][number])}),
             )
         };
         let user = (person % 6 == 1).then(|| json!({"user_id": format!("user {person}")}));
@@ -131,7 +134,7 @@ impl History<'_> {
         };
         for index in 0..length {
             if let Some(user) = user.filter(|_| self.random.random_bool(0.15)) {
-                sender = merged(browser, user);
+                sender = with_fields(browser.clone(), user.clone());
             }
             let name = if self.random.random_bool(0.6) {
                 "pageview"
@@ -197,7 +200,8 @@ impl History<'_> {
     fn add(&mut self, name: &str, time_ms: i64, sender: &Value, fields: &Value) {
         if time_ms <= self.now_ms {
             let event = json!({"id": self.events.len(), "name": name, "time": time_ms});
-            self.events.push(merged(&merged(&event, sender), fields));
+            let event = with_fields(event, sender.clone());
+            self.events.push(with_fields(event, fields.clone()));
         }
     }
 
