@@ -1,4 +1,4 @@
-//! The channel that openraft sends its requests through.
+//! The channel for all of openraft's queues: requests, notifications and commands to the state machine.
 //!
 //! Tokio's channel sends in two steps: it reserves a slot and then fills it. If the receiver is dropped between them,
 //! the send succeeds and the message stays in the channel until the last sender is dropped. A request contains the
@@ -14,24 +14,24 @@ use parking_lot::RwLock;
 use tokio::sync::mpsc;
 
 /// False once the receiver is being dropped. A sender holds the lock while it fills its slot.
-type IsOpen = Arc<RwLock<bool>>;
+type OpenFlag = Arc<RwLock<bool>>;
 
 /// A bounded channel in which no message outlives the receiver.
 pub(crate) struct Channel;
 
 pub(crate) struct Sender<T> {
     inner: mpsc::Sender<T>,
-    is_open: IsOpen,
+    is_open: OpenFlag,
 }
 
 pub(crate) struct WeakSender<T> {
     inner: mpsc::WeakSender<T>,
-    is_open: IsOpen,
+    is_open: OpenFlag,
 }
 
 pub(crate) struct Receiver<T> {
     inner: mpsc::Receiver<T>,
-    is_open: IsOpen,
+    is_open: OpenFlag,
 }
 
 impl Mpsc for Channel {
@@ -126,9 +126,24 @@ impl<T> Drop for Receiver<T> {
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt as _;
+    use openraft::AsyncRuntime;
     use tokio::sync::oneshot;
 
     use super::*;
+    use crate::runtime::Runtime;
+
+    #[test]
+    fn runtime_rejects_a_message_while_its_receiver_is_being_dropped() {
+        let (sender, mut receiver) = <Runtime as AsyncRuntime>::Mpsc::channel(2);
+        assert!(matches!(sender.send(1).now_or_never(), Some(Ok(()))));
+        // Tokio's channel is still open in this state, so it grants a slot.
+        *receiver.is_open.write() = false;
+        let rejected = sender.send(2).now_or_never();
+        assert!(matches!(rejected, Some(Err(SendError(2)))));
+        assert_eq!(receiver.try_recv().ok(), Some(1));
+        assert_eq!(receiver.try_recv().ok(), None);
+    }
 
     #[test]
     fn request_is_dropped_if_the_receiver_stops_before_or_after_its_slot_is_filled() {

@@ -1,5 +1,5 @@
-//! The Tokio runtime for openraft, with a seedable random number generator. openraft uses randomness only for election
-//! timeouts.
+//! The Tokio runtime for openraft, with its own [`Channel`] and a seedable random number generator. openraft uses
+//! randomness only for election timeouts.
 
 use std::cell::Cell;
 use std::future::Future;
@@ -21,7 +21,7 @@ pub fn seed_timeouts_on_this_thread(seed: u64) {
     SEED.set(Some(seed));
 }
 
-/// Delegates to Tokio, except for random number generation and the request channel.
+/// Delegates to Tokio, except for random number generation and bounded channels.
 #[derive(Debug)]
 pub(crate) struct Runtime(TokioRuntime);
 
