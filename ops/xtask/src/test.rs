@@ -69,8 +69,8 @@ pub(crate) fn run_tests(
 ) -> anyhow::Result<()> {
     let (mut candidates, cases) = plan(workspace, build, selection)?;
     selection.ensure_matches(&candidates)?;
-    let is_slow = |test: &Candidate| test.is_slow && selection.selects(test);
-    let timeout = if candidates.iter().any(is_slow) {
+    let is_selected_and_slow = |test: &Candidate| test.is_slow && selection.selects(test);
+    let timeout = if candidates.iter().any(is_selected_and_slow) {
         SLOW_TEST_TIMEOUT
     } else {
         TEST_TIMEOUT
