@@ -88,7 +88,7 @@ impl SalesSums {
             Metric::NetRevenue => &self.net,
             Metric::ItemRevenue => &self.item_revenue,
             _ => {
-                debug_assert!(!metric.is_sales_metric(), "{metric} is not computed");
+                assert!(!metric.is_sales_metric(), "{metric} is not computed");
                 return MetricValue::Absent;
             }
         };

@@ -127,7 +127,7 @@ impl SiteState {
         self.replay(SiteRow::Site, &journal.unwritten)?;
         self.keep_sources(rows)?;
         self.incomplete_since = None;
-        debug_assert!(self.late.is_empty() && self.stale.is_empty());
+        assert!(self.late.is_empty() && self.stale.is_empty());
         // The next checkpoint removes these rows, because they hold no run.
         self.hot_slots.push(journal.base_slot);
         self.hot_slots.extend(journal.slots);

@@ -234,7 +234,7 @@ fn rename(name: &mut Cow<'_, str>) -> Stage {
         "purchase" => Stage::Purchase,
         "refund" => Stage::Refund,
         _ => {
-            debug_assert!(EventRole::is_browsing(standard.as_bytes()));
+            assert!(EventRole::is_browsing(standard.as_bytes()));
             Stage::Browsing
         }
     }
