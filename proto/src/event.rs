@@ -65,10 +65,10 @@ impl EventFlags {
     /// All nodes of the ring had feature level 5 when the event arrived, so every replica applies the level 5 rules:
     /// revenue is recorded with its event count, undeclared properties are counted, and engagement counts from its
     /// start.
-    pub const LEVEL_5: u32 = 4;
+    pub const EVENT_LISTS: u32 = 4;
     /// All nodes of the ring had feature level 7 when the event arrived, so every replica ignores trailing slashes and
     /// surrounding spaces when it matches goals, reads the extras and links visitors to users.
-    pub const LEVEL_7: u32 = 8;
+    pub const EXTRAS: u32 = 8;
     /// The visitor id was chosen by the sender or derived from the user id, so it stays the same across days.
     pub const LASTING_VISITOR: u32 = 16;
     /// The sender named a user but not a device, so the event joins a visit of any visitor linked to that user.
@@ -79,7 +79,7 @@ impl EventFlags {
     /// All nodes of the ring had feature level 9 when the event arrived, so every replica decides its
     /// [`Presence`](crate::Presence), takes each attribute of a visit from the first event that knows it, and lets
     /// orders change. The following flags have no effect without this one.
-    pub const LEVEL_9: u32 = 128;
+    pub const ORDER_RECORDS: u32 = 128;
     /// The sender stated the event's time, so its id is kept for [`QUEUED_DAYS_MAX`] days.
     pub const OWN_TIME: u32 = 256;
     /// The event names a user and came without a write key.
@@ -93,30 +93,30 @@ impl EventFlags {
     pub const fn with_rules(self, rules: u32) -> Self {
         Self(
             self.0
-                | if self.is_level_7() {
+                | if self.uses_extras() {
                     rules
                 } else {
-                    rules & !Self::LEVEL_9
+                    rules & !Self::ORDER_RECORDS
                 },
         )
     }
 
-    /// See [`Self::LEVEL_9`].
+    /// See [`Self::ORDER_RECORDS`].
     #[must_use]
-    pub const fn is_level_9(self) -> bool {
-        self.0 & Self::LEVEL_9 != 0
+    pub const fn uses_order_records(self) -> bool {
+        self.0 & Self::ORDER_RECORDS != 0
     }
 
     /// See [`Self::OWN_TIME`].
     #[must_use]
     pub const fn has_own_time(self) -> bool {
-        self.is_level_9() && self.0 & Self::OWN_TIME != 0
+        self.uses_order_records() && self.0 & Self::OWN_TIME != 0
     }
 
     /// See [`Self::UNVERIFIED_USER`].
     #[must_use]
     pub const fn has_unverified_user(self) -> bool {
-        self.is_level_9() && self.0 & Self::UNVERIFIED_USER != 0
+        self.uses_order_records() && self.0 & Self::UNVERIFIED_USER != 0
     }
 
     /// See [`Self::FROM_EVENT_FILE`].
@@ -128,13 +128,13 @@ impl EventFlags {
     /// See [`Self::LASTING_VISITOR`]. The flag has no effect before level 7.
     #[must_use]
     pub const fn has_lasting_visitor(self) -> bool {
-        self.is_level_7() && self.0 & Self::LASTING_VISITOR != 0
+        self.uses_extras() && self.0 & Self::LASTING_VISITOR != 0
     }
 
     /// See [`Self::FOLLOWS_USER`]. The flag has no effect before level 7.
     #[must_use]
     pub const fn follows_user(self) -> bool {
-        self.is_level_7() && self.0 & Self::FOLLOWS_USER != 0
+        self.uses_extras() && self.0 & Self::FOLLOWS_USER != 0
     }
 
     /// Returns true if the event prevents its visit from counting as a bounce.
@@ -149,16 +149,16 @@ impl EventFlags {
         self.0 & Self::NAMES_LINE != 0
     }
 
-    /// See [`Self::LEVEL_5`].
+    /// See [`Self::EVENT_LISTS`].
     #[must_use]
-    pub const fn is_level_5(self) -> bool {
-        self.0 & Self::LEVEL_5 != 0
+    pub const fn uses_event_lists(self) -> bool {
+        self.0 & Self::EVENT_LISTS != 0
     }
 
-    /// See [`Self::LEVEL_7`].
+    /// See [`Self::EXTRAS`].
     #[must_use]
-    pub const fn is_level_7(self) -> bool {
-        self.0 & Self::LEVEL_7 != 0
+    pub const fn uses_extras(self) -> bool {
+        self.0 & Self::EXTRAS != 0
     }
 }
 

@@ -88,9 +88,9 @@ impl EventRole {
             Self::Plain
         } else if name.eq_ignore_ascii_case(b"refund") {
             Self::Refund
-        } else if flags.is_level_9() && name == Self::UPDATE_NAME.as_bytes() {
+        } else if flags.uses_order_records() && name == Self::UPDATE_NAME.as_bytes() {
             Self::Update
-        } else if flags.is_level_9()
+        } else if flags.uses_order_records()
             && (has_ending(name, &MENTION_ENDINGS) || Self::is_cancellation(name))
         {
             Self::Mention

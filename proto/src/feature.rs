@@ -49,7 +49,7 @@ features! {
         ReplicaRemoval,
     }
     5 => {
-        /// Visits that list their events, and the other rules of [`EventFlags::LEVEL_5`](crate::EventFlags::LEVEL_5).
+        /// Visits that list their events, and the other rules of [`EventFlags::EVENT_LISTS`](crate::EventFlags::EVENT_LISTS).
         EventLists,
         /// Normalized page names, also in goals and rules.
         NormalizedPages,
@@ -106,7 +106,7 @@ features! {
         /// Webhooks in the format of a chat service.
         WebhookFormats,
         /// Orders, users, titles and Web Vitals, and the other rules of
-        /// [`EventFlags::LEVEL_7`](crate::EventFlags::LEVEL_7).
+        /// [`EventFlags::EXTRAS`](crate::EventFlags::EXTRAS).
         Extras,
         /// A site's reporting currency and the operator's exchange rates.
         ExchangeRates,
@@ -137,7 +137,7 @@ features! {
     }
     9 => {
         /// Events at which nobody is present, orders that change, and the other rules of
-        /// [`EventFlags::LEVEL_9`](crate::EventFlags::LEVEL_9).
+        /// [`EventFlags::ORDER_RECORDS`](crate::EventFlags::ORDER_RECORDS).
         OrderRecords,
         /// The totals of orders that remain after their days have expired.
         ExpiredSales,

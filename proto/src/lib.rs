@@ -46,7 +46,7 @@ pub use import_period::ImportPeriod;
 pub use order_details::{OrderDetails, OrderStatus};
 pub use page_name::page_name;
 pub use page_pattern::{matches_page, matches_page_exactly};
-pub use placeholder::{is_placeholder_before_level_9, is_placeholder_id};
+pub use placeholder::{is_placeholder_before_order_records, is_placeholder_id};
 pub use presence::{Presence, PresenceEvidence};
 pub use quota::Quota;
 pub use row::{RowReadError, RowReader, RowWrite, SiteRow};

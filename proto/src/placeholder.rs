@@ -1,6 +1,6 @@
 //! The ids that senders use when they have none. Stored data depends on these lists.
 
-const BEFORE_LEVEL_9: [&str; 8] = [
+const BEFORE_ORDER_RECORDS: [&str; 8] = [
     "[object Object]",
     "anonymous",
     "false",
@@ -10,7 +10,7 @@ const BEFORE_LEVEL_9: [&str; 8] = [
     "undefined",
     "unknown",
 ];
-const SINCE_LEVEL_9: [&str; 14] = [
+const SINCE_ORDER_RECORDS: [&str; 14] = [
     "-1",
     "anon",
     "distinct_id",
@@ -42,14 +42,14 @@ pub fn is_placeholder_id(id: &[u8]) -> bool {
     }
     is_template
         || id.iter().all(|byte| b"0-.".contains(byte))
-        || is_listed(id, &BEFORE_LEVEL_9)
-        || is_listed(id, &SINCE_LEVEL_9)
+        || is_listed(id, &BEFORE_ORDER_RECORDS)
+        || is_listed(id, &SINCE_ORDER_RECORDS)
 }
 
 /// Like [`is_placeholder_id`], for the user ids of events that are counted by the rules before level 9.
 #[must_use]
-pub fn is_placeholder_before_level_9(user_id: &[u8]) -> bool {
-    is_listed(user_id, &BEFORE_LEVEL_9)
+pub fn is_placeholder_before_order_records(user_id: &[u8]) -> bool {
+    is_listed(user_id, &BEFORE_ORDER_RECORDS)
 }
 
 fn is_listed(id: &[u8], list: &[&str]) -> bool {

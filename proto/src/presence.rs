@@ -72,7 +72,7 @@ impl Presence {
         } else {
             Self::Passive
         };
-        if !flags.is_level_9() || matches!(name, b"pageview" | b"engagement") {
+        if !flags.uses_order_records() || matches!(name, b"pageview" | b"engagement") {
             return default;
         }
         let is_stated = |presence: &Self| presence.flags() == flags.0 & EventFlags::STATED_PRESENCE;
@@ -172,7 +172,7 @@ mod tests {
         ] {
             let found = Presence::of(PresenceEvidence {
                 name: name.as_bytes(),
-                flags: EventFlags(flags | EventFlags::LEVEL_7 | EventFlags::LEVEL_9),
+                flags: EventFlags(flags | EventFlags::EXTRAS | EventFlags::ORDER_RECORDS),
                 role,
                 has_page: false,
                 has_device,

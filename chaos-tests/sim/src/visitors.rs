@@ -189,9 +189,9 @@ fn events(batch: &WorkloadBatch) -> Vec<Event> {
         scroll_depth: None,
         engaged_ms: 0,
         flags: EventFlags(
-            EventFlags::LEVEL_5
-                | EventFlags::LEVEL_7
-                | EventFlags::LEVEL_9
+            EventFlags::EVENT_LISTS
+                | EventFlags::EXTRAS
+                | EventFlags::ORDER_RECORDS
                 | EventFlags::LASTING_VISITOR,
         ),
         dropped: None,

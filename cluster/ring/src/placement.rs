@@ -39,7 +39,7 @@ impl Default for PlacementOptions {
 
 impl PlacementOptions {
     /// The options with which versions below feature level 7 place groups.
-    pub const BELOW_LEVEL_7: Self = Self {
+    pub const BEFORE_ZONE_PLACEMENT: Self = Self {
         replicas_max: 3,
         points_per_node: 128,
         load_percent_max: 125,

@@ -185,7 +185,7 @@ fn the_placement_on_four_nodes_is_stable() {
         "1:[4, 1, 2] 2:[1, 3, 2] 3:[3, 1, 2] 4:[2, 3, 4] 5:[1, 2, 3] 6:[4, 3, 1]"
     );
     assert_eq!(
-        text(PlacementOptions::BELOW_LEVEL_7),
+        text(PlacementOptions::BEFORE_ZONE_PLACEMENT),
         "1:[4, 1, 2] 2:[1, 3, 2] 3:[3, 1, 2] 4:[2, 3, 4] 5:[1, 2, 3] 6:[2, 4, 3]"
     );
 }

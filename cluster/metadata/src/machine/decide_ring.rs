@@ -309,8 +309,8 @@ impl CommandRules<'_> {
         }
         let changed = RingState {
             feature_gate: level,
-            level_9_since: ring
-                .level_9_since
+            order_records_since: ring
+                .order_records_since
                 .or((level >= Feature::OrderRecords.level()).then_some(self.at)),
             ..ring
         };

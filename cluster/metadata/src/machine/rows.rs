@@ -412,9 +412,9 @@ pub(crate) fn site_from_row(row: &[u8]) -> Result<Site, MetadataError> {
     decode_extended::<_, 2>("site row", row)
 }
 
-/// Encodes the ring's row. Version 1 ends before [`RingState::level_9_since`].
+/// Encodes the ring's row. Version 1 ends before [`RingState::order_records_since`].
 pub(crate) fn ring_to_row(ring: &RingState) -> Bytes {
-    encode_extended::<_, 1>(ring, ring.level_9_since.is_some())
+    encode_extended::<_, 1>(ring, ring.order_records_since.is_some())
 }
 
 pub(crate) fn read_ring(snapshot: &dyn GroupSnapshot) -> Result<Option<RingState>, MetadataError> {

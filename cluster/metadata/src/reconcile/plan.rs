@@ -45,7 +45,7 @@ impl PlanOptions {
     #[must_use]
     pub fn for_ring(mut self, view: &MetadataView) -> Self {
         if !view.has_feature(Feature::ZonePlacement) {
-            self.placement = PlacementOptions::BELOW_LEVEL_7;
+            self.placement = PlacementOptions::BEFORE_ZONE_PLACEMENT;
         }
         self.placement.replicas_max = view.replicas_max();
         self.metadata_voters_max = if view.has_feature(Feature::FiveMetadataVoters) {

@@ -14,7 +14,7 @@ pub(crate) struct RingState {
     /// The minimum feature level of a joining node.
     pub(crate) feature_gate: u32,
     /// The time at which the gate reached level 9. Earlier events were counted under other definitions.
-    pub(crate) level_9_since: Option<UnixMillis>,
+    pub(crate) order_records_since: Option<UnixMillis>,
 }
 
 impl Default for RingState {
@@ -24,7 +24,7 @@ impl Default for RingState {
             last_token: 0,
             replicas_max: 3,
             feature_gate: 0,
-            level_9_since: None,
+            order_records_since: None,
         }
     }
 }

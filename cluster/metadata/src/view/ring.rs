@@ -24,8 +24,8 @@ use crate::{
 impl MetadataView {
     /// Returns the time at which the ring reached feature level 9, if a site existed before it.
     #[must_use]
-    pub fn upgraded_to_level_9(&self, site: SiteId) -> Option<UnixMillis> {
-        let since = self.ring_state().level_9_since?;
+    pub fn upgraded_to_order_records(&self, site: SiteId) -> Option<UnixMillis> {
+        let since = self.ring_state().order_records_since?;
         (self.site(site)?.created < since).then_some(since)
     }
 

@@ -436,7 +436,7 @@ fn five_voters_shrink_to_the_reachable_ones() {
 fn ring_is_placed_as_by_older_nodes_until_level_7() {
     let mut replica = Replica::initialised(Limits::default());
     let placement = |replica: &Replica| PlanOptions::default().for_ring(&replica.view()).placement;
-    assert_eq!(placement(&replica), PlacementOptions::BELOW_LEVEL_7);
+    assert_eq!(placement(&replica), PlacementOptions::BEFORE_ZONE_PLACEMENT);
     for command in setup_commands() {
         replica.run(command).unwrap();
     }

@@ -303,7 +303,7 @@ fn successor(
 /// Returns `true` if the serving generation's rules store all events individually, regardless of their age.
 fn keeps_events(generation_set: Option<&SiteGenerationSet>) -> Result<bool, RuleSetError> {
     let rules = generation_set.map_or(&[][..], |generation_set| &generation_set.serving.rules);
-    Ok(RuleSet::decode_or_default(rules)?.is_of_level_5)
+    Ok(RuleSet::decode_or_default(rules)?.uses_event_lists)
 }
 
 /// Returns the reason why a backfill cannot start now, if there is one.

@@ -189,9 +189,9 @@ pub struct RouterSink {
 /// Flags the events with the newest counting rules that all replicas support at the time of ingestion.
 pub(crate) fn mark_rules(events: &mut [Event], metadata_view: &MetadataView) {
     let rules = [
-        (Feature::EventLists, EventFlags::LEVEL_5),
-        (Feature::Extras, EventFlags::LEVEL_7),
-        (Feature::OrderRecords, EventFlags::LEVEL_9),
+        (Feature::EventLists, EventFlags::EVENT_LISTS),
+        (Feature::Extras, EventFlags::EXTRAS),
+        (Feature::OrderRecords, EventFlags::ORDER_RECORDS),
     ];
     let enabled = rules
         .into_iter()
@@ -206,7 +206,7 @@ pub(crate) fn mark_rules(events: &mut [Event], metadata_view: &MetadataView) {
 /// a resent copy would count again.
 fn limit_age_before_upgrade(site: SiteId, events: &mut [Event], metadata_view: &MetadataView) {
     if events.iter().any(|event| event.flags.has_own_time())
-        && let Some(since) = metadata_view.upgraded_to_level_9(site)
+        && let Some(since) = metadata_view.upgraded_to_order_records(site)
     {
         for event in events.iter_mut().filter(|event| event.time < Some(since)) {
             event.flags.0 &= !EventFlags::OWN_TIME;

@@ -272,7 +272,7 @@ impl<'w> StepContext<'w, '_> {
         let site = self.builder.site.as_ref();
         let needs_key = site.is_some_and(|site| site.config().sales_need_key);
         if site.is_some_and(|site| !site.lacks_order_records) {
-            self.builder.flags.0 |= hit.level_9_flags();
+            self.builder.flags.0 |= hit.order_record_flags();
         } else if matches!(hit.presence, Some(Presence::Remote | Presence::Absent)) {
             return Err(DropReason::UpgradePending);
         }

@@ -172,7 +172,7 @@ impl<'a> Hit<'a> {
     }
 
     /// Returns the flags that hold the facts that feature level 9 needs.
-    pub(crate) fn level_9_flags(&self) -> u32 {
+    pub(crate) fn order_record_flags(&self) -> u32 {
         let flag = |is_set, flag| if is_set { flag } else { 0 };
         self.presence.map_or(0, Presence::flags)
             | flag(self.time.is_some(), EventFlags::OWN_TIME)
@@ -212,7 +212,7 @@ impl<'a> Hit<'a> {
     pub(crate) fn role(&self) -> EventRole {
         EventRole::of(
             self.name.trim().as_bytes(),
-            EventFlags(EventFlags::LEVEL_9),
+            EventFlags(EventFlags::ORDER_RECORDS),
             self.order_id().is_some(),
             self.revenue.is_some(),
             self.user().is_some(),

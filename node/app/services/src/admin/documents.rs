@@ -34,8 +34,8 @@ pub(super) fn describe_site(view: &MetadataView, caller: &ApiCaller, site: &Site
         keep_source: site.keeps_source,
         archive_days: view.archive_days(site.id).unwrap_or_default(),
         keep_visits: view.keeps_visits(site.id),
-        has_older_definitions: view.upgraded_to_level_9(site.id).is_some()
-            && !is_reprocessed_at_level_9(view, site),
+        has_older_definitions: view.upgraded_to_order_records(site.id).is_some()
+            && !is_reprocessed_with_order_records(view, site),
         mask_urls: site.config.mask_urls,
         excluded_paths: site.config.excluded_paths.clone(),
         ignored_referrers: site.config.ignored_referrers.clone(),
@@ -62,9 +62,9 @@ pub(super) fn describe_site(view: &MetadataView, caller: &ApiCaller, site: &Site
     }
 }
 
-fn is_reprocessed_at_level_9(view: &MetadataView, site: &Site) -> bool {
+fn is_reprocessed_with_order_records(view: &MetadataView, site: &Site) -> bool {
     view.generation_set(site.id).is_some_and(|set| {
-        RuleSet::decode_or_default(&set.serving.rules).is_ok_and(|rules| rules.is_of_level_9)
+        RuleSet::decode_or_default(&set.serving.rules).is_ok_and(|rules| rules.uses_order_records)
     })
 }
 

@@ -60,8 +60,8 @@ pub(super) fn encode_rules(
     if rules.settings.keeps_source.is_some() {
         metadata_view.check_feature(Feature::KeptSources)?;
     }
-    rules.is_of_level_5 = metadata_view.has_feature(Feature::EventLists);
-    rules.is_of_level_9 = metadata_view.has_feature(Feature::OrderRecords);
+    rules.uses_event_lists = metadata_view.has_feature(Feature::EventLists);
+    rules.uses_order_records = metadata_view.has_feature(Feature::OrderRecords);
     rules.encode().map_err(ApiError::invalid)
 }
 
@@ -76,7 +76,7 @@ pub(super) fn with_timezone(
         .as_ref()
         .map_or(&[][..], |set| &set.serving.rules);
     let mut rules = RuleSet::decode_or_default(serving).map_err(ApiError::internal)?;
-    rules.is_of_level_5 = true;
+    rules.uses_event_lists = true;
     let settings = &mut rules.settings;
     // Other overrides keep their revision, because later changes of the settings have superseded them.
     let SettingsRules {
@@ -121,8 +121,8 @@ fn upgraded_rules(serving: &[u8], metadata_view: &MetadataView) -> Result<Vec<u8
         return Ok(serving.to_vec());
     }
     let mut rules = RuleSet::decode_or_default(serving)?;
-    rules.is_of_level_5 = true;
-    rules.is_of_level_9 = metadata_view.has_feature(Feature::OrderRecords);
+    rules.uses_event_lists = true;
+    rules.uses_order_records = metadata_view.has_feature(Feature::OrderRecords);
     rules.encode()
 }
 

@@ -106,7 +106,7 @@ pub(super) fn to_subscribed_event(
 /// Sets the presence of an event under some flags, and returns its role.
 pub(super) fn classify(event: &mut v1::SubscribedEvent, flags: EventFlags) -> EventRole {
     let name = event.name.as_bytes();
-    let has_id = |id: &str| flags.is_level_7() && !id.is_empty();
+    let has_id = |id: &str| flags.uses_extras() && !id.is_empty();
     let role = EventRole::of(
         name,
         flags,

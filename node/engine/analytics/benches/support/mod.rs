@@ -122,7 +122,7 @@ impl Pool {
             extras: None,
             scroll_depth: None,
             engaged_ms: 0,
-            flags: EventFlags(EventFlags::LEVEL_5),
+            flags: EventFlags(EventFlags::EVENT_LISTS),
             dropped: None,
         }
     }

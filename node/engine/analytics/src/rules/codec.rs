@@ -4,13 +4,13 @@ use super::{RuleSet, RuleSetError};
 
 const VERSION: u8 = 1;
 /// The version of a rule set with a trailer that only rings of level 5 support.
-const LEVEL_5_VERSION: u8 = 2;
+const EVENT_LISTS_VERSION: u8 = 2;
 /// The version of a rule set with a trailer and a fixed zone, which only rings of level 7 support.
 const FIXED_ZONE_VERSION: u8 = 3;
 /// The version of a rule set of level 9. Its trailer is followed by whether the zone is fixed.
-const LEVEL_9_VERSION: u8 = 4;
+const ORDER_RECORDS_VERSION: u8 = 4;
 
-/// The trailer: whether sales keep the source of the previous visit, and [`RuleSet::is_of_level_5`].
+/// The trailer: whether sales keep the source of the previous visit, and [`RuleSet::uses_event_lists`].
 type Trailer = (Option<bool>, bool);
 
 impl RuleSet {
@@ -22,17 +22,17 @@ impl RuleSet {
     /// [`Self::ENCODED_BYTES_MAX`].
     pub fn encode(&self) -> Result<Vec<u8>, RuleSetError> {
         self.check()?;
-        let trailer: Trailer = (self.settings.keeps_source, self.is_of_level_5);
+        let trailer: Trailer = (self.settings.keeps_source, self.uses_event_lists);
         let bytes = match trailer {
-            trailer if self.is_of_level_9 => postcard::to_extend(
+            trailer if self.uses_order_records => postcard::to_extend(
                 &(self, trailer, self.settings.is_zone_fixed),
-                vec![LEVEL_9_VERSION],
+                vec![ORDER_RECORDS_VERSION],
             ),
             trailer if self.settings.is_zone_fixed => {
                 postcard::to_extend(&(self, trailer), vec![FIXED_ZONE_VERSION])
             }
             (None, false) => postcard::to_extend(self, vec![VERSION]),
-            trailer => postcard::to_extend(&(self, trailer), vec![LEVEL_5_VERSION]),
+            trailer => postcard::to_extend(&(self, trailer), vec![EVENT_LISTS_VERSION]),
         };
         let bytes = bytes.map_err(malformed)?;
         check_size(bytes.len())?;
@@ -64,7 +64,10 @@ impl RuleSet {
                 message: "it is empty".to_owned(),
             }),
             Some((
-                version @ (&VERSION | &LEVEL_5_VERSION | &FIXED_ZONE_VERSION | &LEVEL_9_VERSION),
+                version @ (&VERSION
+                | &EVENT_LISTS_VERSION
+                | &FIXED_ZONE_VERSION
+                | &ORDER_RECORDS_VERSION),
                 body,
             )) => {
                 let (mut rules, mut rest): (Self, _) =
@@ -73,11 +76,11 @@ impl RuleSet {
                 if *version != VERSION {
                     let (trailer, end): (Trailer, _) =
                         postcard::take_from_bytes(rest).map_err(malformed)?;
-                    (rules.settings.keeps_source, rules.is_of_level_5) = trailer;
+                    (rules.settings.keeps_source, rules.uses_event_lists) = trailer;
                     rest = end;
                 }
-                if *version == LEVEL_9_VERSION {
-                    rules.is_of_level_9 = true;
+                if *version == ORDER_RECORDS_VERSION {
+                    rules.uses_order_records = true;
                     (rules.settings.is_zone_fixed, rest) =
                         postcard::take_from_bytes(rest).map_err(malformed)?;
                 }
@@ -94,7 +97,7 @@ impl RuleSet {
             }),
             Some((found, _)) => Err(RuleSetError::Newer {
                 found: *found,
-                known: LEVEL_9_VERSION,
+                known: ORDER_RECORDS_VERSION,
             }),
         }
     }

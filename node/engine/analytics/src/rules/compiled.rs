@@ -87,10 +87,10 @@ impl CompiledRules {
                 .transpose()?,
             subjects: ExcludedSubjects::compile(&rules.exclusions)?,
             rewrite_settings: rules.settings.clone(),
-            flags: if rules.is_of_level_9 {
-                EventFlags::LEVEL_5 | EventFlags::LEVEL_9
-            } else if rules.is_of_level_5 {
-                EventFlags::LEVEL_5
+            flags: if rules.uses_order_records {
+                EventFlags::EVENT_LISTS | EventFlags::ORDER_RECORDS
+            } else if rules.uses_event_lists {
+                EventFlags::EVENT_LISTS
             } else {
                 0
             },

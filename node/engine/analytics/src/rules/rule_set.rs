@@ -27,13 +27,13 @@ pub struct RuleSet {
     pub settings: SettingsRules,
     /// The subjects whose events are excluded as if they had never been sent.
     pub exclusions: Vec<Exclusion>,
-    /// Whether all events, however old, are counted as with [`EventFlags::LEVEL_5`]: individually, so that filters can
+    /// Whether all events, however old, are counted as with [`EventFlags::EVENT_LISTS`]: individually, so that filters can
     /// see them. It is encoded in the version byte.
     #[serde(skip)]
-    pub is_of_level_5: bool,
-    /// Whether all events since level 7 are counted as with [`EventFlags::LEVEL_9`]. It is encoded in the version byte.
+    pub uses_event_lists: bool,
+    /// Whether all events since level 7 are counted as with [`EventFlags::ORDER_RECORDS`]. It is encoded in the version byte.
     #[serde(skip)]
-    pub is_of_level_9: bool,
+    pub uses_order_records: bool,
 }
 
 /// Rules that detect bots by the raw user agent, of which at most 512 bytes are stored.

@@ -145,7 +145,7 @@ impl SiteState {
                         .contains(id, event.time_ms, self.leader_time, rows)?);
         let validate = || EventFields::validate(event, id, flags, tables, time_ms);
         if is_known
-            && !(flags.is_level_9()
+            && !(flags.uses_order_records()
                 && event.extras_plus_one != 0
                 && self.is_new_keyed_sale(validate(), rows)?)
         {
@@ -165,13 +165,13 @@ impl SiteState {
             return Ok(self.drop_event(DropReason::TooLate));
         }
 
-        if flags.is_level_5() {
+        if flags.uses_event_lists() {
             self.discover_property_keys(event, tables);
         } else {
             // Older events depend on the property keys of their time, so they cannot be replayed from a journal.
             self.load_hot_state(rows)?;
         }
-        self.may_use_journal |= EventFlags(event.flags).is_level_7();
+        self.may_use_journal |= EventFlags(event.flags).uses_extras();
         let Some(fields) = validate() else {
             return Ok(self.drop_event(DropReason::Malformed));
         };

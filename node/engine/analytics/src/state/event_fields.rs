@@ -86,7 +86,7 @@ impl<'a> EventFields<'a> {
         let position = |plus_one: u32| {
             plus_one
                 .checked_sub(1)
-                .filter(|_| EventFlags(event.flags).is_level_7())
+                .filter(|_| EventFlags(event.flags).uses_extras())
         };
         let (mut encoded_extras, mut extras) = (&[][..], None);
         if let Some(position) = position(event.extras_plus_one) {
@@ -154,7 +154,7 @@ impl<'a> EventFields<'a> {
     /// Returns whether the event knows the client, the location and the acquisition of its visit. Only a page view can show
     /// that a visit is direct.
     pub(super) fn knows(&self) -> [bool; 3] {
-        if !EventFlags(self.flags).is_level_9() {
+        if !EventFlags(self.flags).uses_order_records() {
             return [true; 3];
         }
         let ([country, ..], is_pageview) = (self.geo, self.name == b"pageview");
@@ -192,7 +192,7 @@ impl<'a> EventFields<'a> {
 
     /// Returns the time at which the event began. Engagement is reported when it ends.
     pub(super) fn begins_ms(&self) -> i64 {
-        let lasted_ms = if self.name == ENGAGEMENT && EventFlags(self.flags).is_level_5() {
+        let lasted_ms = if self.name == ENGAGEMENT && EventFlags(self.flags).uses_event_lists() {
             i64::from(self.engaged_ms)
         } else {
             0

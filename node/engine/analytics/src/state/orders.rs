@@ -74,14 +74,14 @@ impl SiteState {
             });
         };
         let own = input.event().origin();
-        let is_reversible =
-            EventFlags(event.flags).is_level_9() || self.ledger.find_order(id, rows)?.1.is_record();
+        let is_reversible = EventFlags(event.flags).uses_order_records()
+            || self.ledger.find_order(id, rows)?.1.is_record();
         let outcome = if is_reversible {
             self.ledger_mut().add_to_record(id, input, rows)?
         } else {
             self.ledger_mut()
                 .change_order(key_of(id.as_bytes()), rows, |order| {
-                    order.add_before_level_9(id, input)
+                    order.add_before_order_records(id, input)
                 })?
         };
         let change = |(copy, status)| CopyChange {

@@ -1,7 +1,8 @@
 //! The linking of visitors to users.
 
 use ringtail_proto::{
-    EventFlags, EventRole, Presence, RowReader, is_placeholder_before_level_9, is_placeholder_id,
+    EventFlags, EventRole, Presence, RowReader, is_placeholder_before_order_records,
+    is_placeholder_id,
 };
 
 use super::{error::StateError, event_fields::EventFields, site_state::SiteState};
@@ -19,10 +20,10 @@ impl SiteState {
         rows: &dyn RowReader,
     ) -> Result<(), StateError> {
         let flags = EventFlags(event.flags);
-        let is_placeholder = if flags.is_level_9() {
+        let is_placeholder = if flags.uses_order_records() {
             is_placeholder_id
         } else {
-            is_placeholder_before_level_9
+            is_placeholder_before_order_records
         };
         if is_placeholder(event.user_id) {
             return Ok(());
@@ -30,7 +31,7 @@ impl SiteState {
         let (user, is_absent) = (key_of(event.user_id), event.presence() == Presence::Absent);
         let kind = match (flags.has_lasting_visitor(), flags.follows_user()) {
             (false, _) => VisitorKind::Daily,
-            (true, _) if !flags.is_level_9() || is_absent => VisitorKind::Lasting,
+            (true, _) if !flags.uses_order_records() || is_absent => VisitorKind::Lasting,
             (true, false) => VisitorKind::Device,
             (true, true) if event.has_device() => VisitorKind::UserOnDevice,
             (true, true) => VisitorKind::Lasting,
@@ -41,7 +42,7 @@ impl SiteState {
             LinkTrust::Verified
         };
         // An id that stands for the user is not a device.
-        if flags.is_level_9()
+        if flags.uses_order_records()
             && !is_absent
             && !(flags.follows_user() && flags.has_lasting_visitor())
         {
@@ -63,7 +64,7 @@ impl SiteState {
             person.link(user_event(event.visitor_previous), trust, &mut joins);
         }
         if let Some(former) = event.extras.as_ref().and_then(|extras| extras.former_user)
-            && flags.is_level_9()
+            && flags.uses_order_records()
         {
             person.link_former_user(former, trust, event.time_ms);
         }

@@ -119,8 +119,8 @@ pub(super) fn resolve(
     let flags = EventFlags(event.flags);
     let (role, presence) = (event.role(), event.presence());
     let attendance = Attendance::from(presence);
-    let level_9_extras = event.extras.as_ref().filter(|_| flags.is_level_9());
-    let sent_name = level_9_extras
+    let order_record_extras = event.extras.as_ref().filter(|_| flags.uses_order_records());
+    let sent_name = order_record_extras
         .map(|extras| &extras.sent_name)
         .filter(|name| !name.is_empty());
     let revenue =
@@ -130,7 +130,7 @@ pub(super) fn resolve(
             .map(|(currency, amount_micros)| Money {
                 currency,
                 amount_micros,
-                events: u32::from(flags.is_level_5()),
+                events: u32::from(flags.uses_event_lists()),
             });
     let kind = match name {
         b"pageview" => EventKind::Pageview,
@@ -148,9 +148,9 @@ pub(super) fn resolve(
             let name = String::from_utf8_lossy(name);
             let page = String::from_utf8_lossy(page);
             // Pages contain non-ASCII characters only since level 5, or if a rule has decoded an older page.
-            let rules = if flags.is_level_7() {
+            let rules = if flags.uses_extras() {
                 GoalRules::Lenient
-            } else if flags.is_level_5() || !page.is_ascii() {
+            } else if flags.uses_event_lists() || !page.is_ascii() {
                 GoalRules::Normalized
             } else {
                 GoalRules::Literal
@@ -165,7 +165,7 @@ pub(super) fn resolve(
         let goals = details.values.len();
         for &(key, value) in &event.properties {
             let slot = settings.property_slot(key);
-            if slot.is_none() && !flags.is_level_5() {
+            if slot.is_none() && !flags.uses_event_lists() {
                 continue;
             }
             let key = interner.text_bytes(key);
@@ -189,13 +189,13 @@ pub(super) fn resolve(
     if let Some(name) = sent_name {
         details.add(HitKind::SENT_NAME, interner.text(name));
     }
-    if let Some(rate) = level_9_extras
+    if let Some(rate) = order_record_extras
         .and_then(|extras| extras.rate.as_ref())
         .filter(|_| role == EventRole::Plain)
     {
         details.add(HitKind::RATE, interner.text(&rate_text(rate)));
     }
-    if flags.is_level_9()
+    if flags.uses_order_records()
         && kind != EventKind::Engagement
         && attendance == Attendance::Present
         && event.has_campaign()
@@ -214,7 +214,7 @@ pub(super) fn resolve(
         .iter()
         .any(|detail| detail.kind == HitKind::GOAL);
     let keeps_source = settings.keeps_source
-        && flags.is_level_5()
+        && flags.uses_event_lists()
         && (meets_goal || revenue.is_some())
         && kind != EventKind::Engagement
         && attendance != Attendance::Absent
@@ -242,7 +242,7 @@ pub(super) fn resolve(
         scroll_plus_one: event.scroll_plus_one,
         engaged_ms: event.engaged_ms,
         details: interner.details(details),
-        is_listed: flags.is_level_5(),
+        is_listed: flags.uses_event_lists(),
         keeps_source,
         is_join: false,
     }

@@ -66,8 +66,8 @@ fn file_is_parsed_into_the_expected_rule_set() {
     let contains = |text: &str| Pattern::Contains(text.to_owned());
     let whole = |text: &str| Pattern::Whole(text.to_owned());
     let expect = RuleSet {
-        is_of_level_5: false,
-        is_of_level_9: false,
+        uses_event_lists: false,
+        uses_order_records: false,
         from: None,
         bots: Some(BotRules {
             are: vec![

@@ -99,7 +99,7 @@ fn passive_events_are_not_steps_of_funnels_or_journeys() {
     let mut site = TestSite::new("UTC");
     for visitor in 0..30 {
         let names = ["pageview", "view_item", "LCP", "add_to_cart", "signup"];
-        let view = hit("2026-03-02T10:00:00Z", visitor, "/pan").at_level_9();
+        let view = hit("2026-03-02T10:00:00Z", visitor, "/pan").with_order_records();
         let steps = (0..)
             .zip(names)
             .map(|(second, name)| view.clone().later(second).named(name));

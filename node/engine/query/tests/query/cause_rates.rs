@@ -117,7 +117,7 @@ fn visit(
         .at(country)
         .with_os(os)
         .with_device(device, "")
-        .at_level_9();
+        .with_order_records();
     let order = (random.random_bool(0.08) && !fails).then(|| {
         order(
             view.clone(),

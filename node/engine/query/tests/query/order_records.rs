@@ -23,7 +23,7 @@ fn event(minute: u64, name: &'static str, euros: i64, fields: Value) -> Hit {
         .later(minute * 60)
         .named(name)
         .with_extras(extras)
-        .at_level_9();
+        .with_order_records();
     if euros == 0 {
         event
     } else {

@@ -76,7 +76,7 @@ fn visit_numbers_sort_as_numbers() {
 /// Returns a page view of a device with a lasting id, at 10:00 on a day of March.
 fn view(day: u64, device: u64) -> Hit {
     let view = hit("2026-03-01T10:00:00Z", device, "/").later((day - 1) * 86_400);
-    view.with_lasting_id().at_level_9()
+    view.with_lasting_id().with_order_records()
 }
 
 #[test]

@@ -78,7 +78,7 @@ pub(crate) fn hit(time: &str, visitor: u64, page: &str) -> Hit {
         property: None,
         scroll_depth: None,
         engaged_ms: 0,
-        flags: EventFlags::LEVEL_5,
+        flags: EventFlags::EVENT_LISTS,
         user: None,
         extras: EventExtras::default(),
     }
@@ -147,12 +147,12 @@ impl Hit {
     }
 
     pub(crate) fn with_lasting_id(mut self) -> Self {
-        self.flags |= EventFlags::LEVEL_7 | EventFlags::LASTING_VISITOR;
+        self.flags |= EventFlags::EXTRAS | EventFlags::LASTING_VISITOR;
         self
     }
 
-    pub(crate) fn at_level_9(mut self) -> Self {
-        self.flags |= EventFlags::LEVEL_7 | EventFlags::LEVEL_9;
+    pub(crate) fn with_order_records(mut self) -> Self {
+        self.flags |= EventFlags::EXTRAS | EventFlags::ORDER_RECORDS;
         self
     }
 
@@ -180,7 +180,7 @@ impl Hit {
     }
 
     pub(crate) fn by_user(mut self, user: &'static str) -> Self {
-        self.flags |= EventFlags::LEVEL_7;
+        self.flags |= EventFlags::EXTRAS;
         self.user = Some(user);
         self
     }
@@ -193,7 +193,7 @@ impl Hit {
 
     /// Sets the extras from their stored form.
     pub(crate) fn with_extras(mut self, extras: Value) -> Self {
-        self.flags |= EventFlags::LEVEL_7;
+        self.flags |= EventFlags::EXTRAS;
         self.extras = serde_json::from_value(extras).unwrap();
         self
     }

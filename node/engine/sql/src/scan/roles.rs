@@ -94,7 +94,7 @@ async fn find_copies(
     let mut snapshot: Option<ViewAt<SiteView>> = None;
     for row in selected.set_indices() {
         let (flags, site) = (EventFlags(flags.value(row)), SiteId(sites.value(row)));
-        if !flags.is_level_7() {
+        if !flags.uses_extras() {
             continue;
         }
         snapshot.take_if(|known| known.view.site() != site);

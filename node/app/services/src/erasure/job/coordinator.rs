@@ -152,12 +152,12 @@ impl ErasureJob {
         mut known: Vec<&Erasure>,
     ) -> Result<(), ErasureError> {
         let (site, metadata_view) = (site_record.id, self.metadata.view());
-        let is_of_level_5 = metadata_view.has_feature(Feature::EventLists);
-        let redacted = match redacted_rules(generation_set, &known, is_of_level_5) {
+        let uses_event_lists = metadata_view.has_feature(Feature::EventLists);
+        let redacted = match redacted_rules(generation_set, &known, uses_event_lists) {
             // The rules may still have capacity for one of the subjects.
             Err(_) if known.len() > 1 => {
                 known.truncate(1);
-                redacted_rules(generation_set, &known, is_of_level_5)
+                redacted_rules(generation_set, &known, uses_event_lists)
             }
             redacted => redacted,
         };
@@ -261,14 +261,14 @@ impl ErasureJob {
 pub(crate) fn redacted_rules(
     generation_set: Option<&SiteGenerationSet>,
     erasures: &[&Erasure],
-    is_of_level_5: bool,
+    uses_event_lists: bool,
 ) -> Result<RedactedRules, RuleSetError> {
     let with_exclusions = |rules: &[u8]| {
         let mut rules = RuleSet::decode_or_default(rules)?;
         for exclusion in erasures.iter().flat_map(|erasure| exclusions(erasure)) {
             rules.exclude(exclusion);
         }
-        rules.is_of_level_5 |= is_of_level_5;
+        rules.uses_event_lists |= uses_event_lists;
         rules.encode()
     };
     let serving = generation_set.map(|generation_set| &generation_set.serving);

@@ -5,7 +5,7 @@ use ringtail_proto::{OrderDetails, Revenue, UnixMillis, Verdict};
 use super::{Order, OrderEvent, OrderInput, OrderOutcome, Sale, Statement};
 
 impl Order {
-    pub(crate) fn add_before_level_9(&mut self, id: &str, input: OrderInput) -> OrderOutcome {
+    pub(crate) fn add_before_order_records(&mut self, id: &str, input: OrderInput) -> OrderOutcome {
         let before = self.copy_statuses();
         let verdict = match input {
             OrderInput::Refund(refund) => self.add_refund(id, refund),

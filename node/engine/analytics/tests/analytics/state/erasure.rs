@@ -195,7 +195,7 @@ fn erasure_removes_a_person_from_the_journal_of_a_cold_site() {
     let mut site = TestSite::with_settings(settings(30));
     let apply_and_unload = |site: &mut TestSite, visitors: &[u64], time: i64, page: &str| {
         let hits = visitors.iter().map(|visitor| Hit {
-            is_level_7: true,
+            uses_extras: true,
             ..view(*visitor, time, page)
         });
         site.apply(&hits.collect::<Vec<_>>());

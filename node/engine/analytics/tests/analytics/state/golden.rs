@@ -9,12 +9,12 @@ use super::support::{
 };
 
 /// Builds a site with every kind of row, from the events of a ring below feature level 5 or of a newer one.
-fn site(is_before_level_5: bool) -> TestSite {
+fn site(is_before_event_lists: bool) -> TestSite {
     let mut site = TestSite::with_settings(settings(30));
     let hits = |hits: &[Hit]| -> Vec<Hit> {
         let hits = hits.iter().cloned();
         hits.map(|hit| Hit {
-            is_before_level_5,
+            is_before_event_lists,
             ..hit
         })
         .collect()
@@ -27,7 +27,7 @@ fn site(is_before_level_5: bool) -> TestSite {
     ]));
     site.checkpoint();
     let late_riser = view(3, MONDAY + 4 * HOUR, "/late-riser");
-    site.apply(&hits(&[if is_before_level_5 {
+    site.apply(&hits(&[if is_before_event_lists {
         late_riser
     } else {
         late_riser.with_revenue(1, "USD")
@@ -130,7 +130,7 @@ fn rows_of_a_cold_site_match_the_golden_files() {
             engagement(1, MONDAY + 2 * MINUTE, "/", 12_000, 75),
         ],
     ] {
-        hits.iter_mut().for_each(|hit| hit.is_level_7 = true);
+        hits.iter_mut().for_each(|hit| hit.uses_extras = true);
         site.apply(&hits);
         site.checkpoint_and_unload();
     }
@@ -140,9 +140,9 @@ fn rows_of_a_cold_site_match_the_golden_files() {
 
 #[test]
 fn the_golden_site_rows_load() {
-    for (is_before_level_5, name) in [(true, "site_row_v2.bin"), (false, "site_row_v3.bin")] {
+    for (is_before_event_lists, name) in [(true, "site_row_v2.bin"), (false, "site_row_v3.bin")] {
         let path = format!("{}/tests/golden/{name}", env!("CARGO_MANIFEST_DIR"));
-        let expect = site(is_before_level_5);
+        let expect = site(is_before_event_lists);
         let mut loaded = expect.clone();
         let row = std::fs::read(path).unwrap();
         loaded.rows.insert(SiteRow::Site, row.into());

@@ -45,7 +45,7 @@ impl Replicas {
 
     fn apply(&mut self, leader_time: i64, hits: impl IntoIterator<Item = Hit>) -> Vec<Verdict> {
         let mut hits: Vec<Hit> = hits.into_iter().collect();
-        hits.iter_mut().for_each(|hit| hit.is_level_7 = true);
+        hits.iter_mut().for_each(|hit| hit.uses_extras = true);
         let verdicts = self.cold.apply_at(leader_time, &hits);
         assert_eq!(verdicts, self.hot.apply_at(leader_time, &hits));
         verdicts

@@ -19,7 +19,7 @@ use super::{
 
 fn lasting(hit: Hit) -> Hit {
     Hit {
-        is_level_7: true,
+        uses_extras: true,
         flags: EventFlags::LASTING_VISITOR,
         ..hit
     }
@@ -29,7 +29,7 @@ fn lasting(hit: Hit) -> Hit {
 fn without_device(hit: Hit, user: u64) -> Hit {
     let flags = EventFlags::LASTING_VISITOR | EventFlags::FOLLOWS_USER;
     Hit {
-        is_level_7: true,
+        uses_extras: true,
         flags,
         visitor: 9_000 + user,
         previous: 0,
@@ -63,7 +63,7 @@ fn shop_hit() -> impl Strategy<Value = Hit> {
             let mut hit = match hit.previous {
                 0 => lasting(hit),
                 _ => Hit {
-                    is_level_7: true,
+                    uses_extras: true,
                     ..hit
                 },
             };
@@ -89,15 +89,15 @@ fn shop_hit() -> impl Strategy<Value = Hit> {
     )
 }
 
-fn at_level_9(hit: Hit) -> Hit {
+fn with_order_records(hit: Hit) -> Hit {
     Hit {
-        flags: hit.flags | EventFlags::LEVEL_9 | EventFlags::OWN_TIME,
+        flags: hit.flags | EventFlags::ORDER_RECORDS | EventFlags::OWN_TIME,
         ..hit
     }
 }
 
 /// Returns a hit of level 9, which may state its presence and change its order.
-fn level_9_hit() -> impl Strategy<Value = Hit> {
+fn order_record_hit() -> impl Strategy<Value = Hit> {
     (shop_hit(), 0..6_usize, 0..10_u8).prop_map(|(mut hit, presence, change)| {
         // An app may also send only the user id.
         if hit.flags & EventFlags::FOLLOWS_USER != 0 && hit.time % 2 == 0 {
@@ -121,7 +121,7 @@ fn level_9_hit() -> impl Strategy<Value = Hit> {
             }
             hit.extras.order = Some(Box::new(details));
         }
-        at_level_9(hit)
+        with_order_records(hit)
     })
 }
 
@@ -129,7 +129,7 @@ fn level_9_hit() -> impl Strategy<Value = Hit> {
 fn shop_hits(end: usize) -> impl Strategy<Value = Vec<Hit>> {
     prop_oneof![
         prop::collection::vec(shop_hit(), 1..end),
-        prop::collection::vec(level_9_hit(), 1..end)
+        prop::collection::vec(order_record_hit(), 1..end)
     ]
     .prop_map(with_unique_ids)
 }
@@ -255,7 +255,7 @@ fn a_late_link_joins_the_sale_to_its_visit() {
 
 #[test]
 fn a_buyer_is_erased_in_place_with_orders_and_links() {
-    for (hits, rows) in [(buyer(), 4), (buyer().map(at_level_9), 5)] {
+    for (hits, rows) in [(buyer(), 4), (buyer().map(with_order_records), 5)] {
         let other = lasting(view(2, MONDAY, "/"));
         let site = site_with(&[&[other][..], &hits].concat());
         let rules = without(user_with_visitors("user 1", &hits), i64::MAX);
@@ -270,7 +270,7 @@ fn a_buyer_is_erased_in_place_with_orders_and_links() {
 
 #[test]
 fn retention_deletes_orders_and_links() {
-    for hits in [buyer(), buyer().map(at_level_9)] {
+    for hits in [buyer(), buyer().map(with_order_records)] {
         let mut site = site_with(&[&hits[..], &[view(2, MONDAY + 240 * HOUR, "/")]].concat());
         let before = UnixMillis(MONDAY + 120 * HOUR);
         while let Some(expiry) = site
@@ -315,7 +315,7 @@ fn refunds_are_limited_and_count_once_after_their_event_ids_expire() {
 #[test]
 fn events_from_before_level_7_have_no_ledger() {
     let site = site_with(&buyer().map(|hit| Hit {
-        is_level_7: false,
+        uses_extras: false,
         ..hit
     }));
     assert!(ledger_rows(&site).is_empty());
@@ -349,7 +349,7 @@ fn rows_of_level_9_match_the_golden_file() {
     renewal.flags |= Presence::Absent.flags();
     renewal.extras.order.get_or_insert_default().coupon = "SPRING".to_owned();
     let site = site_with(&Vec::from_iter(
-        buyer().into_iter().chain([renewal]).map(at_level_9),
+        buyer().into_iter().chain([renewal]).map(with_order_records),
     ));
     assert_eq!(
         (
@@ -367,7 +367,7 @@ fn rows_of_level_9_match_the_golden_file() {
 #[test]
 fn a_queued_event_counts_once_for_30_days() {
     let mut site = TestSite::with_settings(settings(30));
-    let hits = [at_level_9(lasting(view(1, MONDAY, "/")))];
+    let hits = [with_order_records(lasting(view(1, MONDAY, "/")))];
     let verdicts = [5, 6, 29, 31].map(|days| {
         let verdict = site.apply_at(MONDAY + days * 24 * HOUR, &hits)[0];
         site.checkpoint();

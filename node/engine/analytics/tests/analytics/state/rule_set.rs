@@ -62,8 +62,8 @@ fn full() -> RuleSet {
             }),
             keeps_source: None,
         },
-        is_of_level_5: false,
-        is_of_level_9: false,
+        uses_event_lists: false,
+        uses_order_records: false,
         exclusions: vec![
             Exclusion {
                 subject: ExclusionSubject::visitor(VisitorId(17)),
@@ -84,7 +84,7 @@ fn rule_set_round_trips_and_matches_the_golden_file() {
     golden::check("rule_set_v1.bin", &bytes);
     let mut keeping = full();
     keeping.settings.keeps_source = Some(true);
-    keeping.is_of_level_5 = true;
+    keeping.uses_event_lists = true;
     let bytes = keeping.encode().unwrap();
     assert_eq!((bytes[0], RuleSet::decode(&bytes)), (2, Ok(keeping)));
     let empty = RuleSet::default().encode().unwrap();

@@ -99,9 +99,9 @@ fn level_5_rule_gives_old_events_the_same_state_as_listed_ones() {
         custom(2, MONDAY + HOUR, "signup"),
         view(9, MONDAY + 30 * HOUR, "/"),
     ];
-    let old = hits.clone().map(Hit::before_level_5);
+    let old = hits.clone().map(Hit::before_event_lists);
     let rules = RuleSet {
-        is_of_level_5: true,
+        uses_event_lists: true,
         ..RuleSet::default()
     };
     let mut backfilled = TestSite::with_rule_set(&rules);

@@ -51,7 +51,7 @@ proptest! {
         let (mut now, mut entries) = (NOON, Vec::new());
         for (minutes, hours_ahead, is_stored) in steps {
             now += minutes * MINUTE + 1;
-            let hit = |visitor| Hit { is_level_7: true, ..view(visitor, now + hours_ahead * HOUR, "/") };
+            let hit = |visitor| Hit { uses_extras: true, ..view(visitor, now + hours_ahead * HOUR, "/") };
             let hits: Vec<Hit> = (1..=visitors).map(hit).collect();
             prop_assert!(apply(&mut reset, &hits).iter().all(|it| *it == Verdict::Accepted));
             if is_stored {

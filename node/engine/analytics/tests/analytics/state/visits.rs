@@ -323,8 +323,8 @@ fn long_engagement_joins_its_visit_when_it_is_reported() {
 #[test]
 fn ring_below_level_5_counts_engagement_at_the_time_it_is_reported() {
     let mut site = TestSite::with_settings(settings(30));
-    let left = engagement(1, MONDAY + 45 * MINUTE, "/film", 2_700_000, 90).before_level_5();
-    site.apply(&[view(1, MONDAY, "/film").before_level_5(), left]);
+    let left = engagement(1, MONDAY + 45 * MINUTE, "/film", 2_700_000, 90).before_event_lists();
+    site.apply(&[view(1, MONDAY, "/film").before_event_lists(), left]);
     assert_eq!(site.total(|cell| cell.duration_ms), 0);
 }
 
@@ -338,7 +338,11 @@ fn row_reports_whether_it_has_unlisted_events() {
         let mut site = TestSite::with_settings(settings(30));
         for (visitor, is_old) in (1..).zip(is_old) {
             let seen = view(visitor, MONDAY, "/film");
-            site.apply(&[if is_old { seen.before_level_5() } else { seen }]);
+            site.apply(&[if is_old {
+                seen.before_event_lists()
+            } else {
+                seen
+            }]);
         }
         // Only hours that are no longer hot are stored in rows.
         site.apply(&[view(3, MONDAY + 5 * HOUR, "/")]);

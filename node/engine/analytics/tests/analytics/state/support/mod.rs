@@ -49,9 +49,9 @@ pub struct Hit {
     pub referrer: String,
     pub dropped: Option<DropReason>,
     /// Whether the event is sent as by a ring below feature level 5.
-    pub is_before_level_5: bool,
+    pub is_before_event_lists: bool,
     /// Whether the event is sent as by a ring at feature level 7.
-    pub is_level_7: bool,
+    pub uses_extras: bool,
     /// Further [`EventFlags`].
     pub flags: u32,
     pub extras: EventExtras,
@@ -81,8 +81,8 @@ pub fn view(visitor: u64, time: i64, page: &str) -> Hit {
         channel: String::new(),
         referrer: String::new(),
         dropped: None,
-        is_before_level_5: false,
-        is_level_7: false,
+        is_before_event_lists: false,
+        uses_extras: false,
         flags: 0,
         extras: EventExtras::default(),
     };
@@ -117,14 +117,14 @@ impl Hit {
         self
     }
 
-    pub fn before_level_5(mut self) -> Self {
-        self.is_before_level_5 = true;
+    pub fn before_event_lists(mut self) -> Self {
+        self.is_before_event_lists = true;
         self
     }
 
     /// Returns the start time. An engagement event starts its engaged time before it is reported.
     pub fn begins_ms(&self) -> i64 {
-        if self.name == "engagement" && !self.is_before_level_5 {
+        if self.name == "engagement" && !self.is_before_event_lists {
             self.time - i64::from(self.engaged_ms)
         } else {
             self.time
@@ -202,8 +202,8 @@ impl Hit {
                 self.flags
                     | u32::from(!self.is_interactive)
                     | (u32::from(self.names_line) * EventFlags::NAMES_LINE)
-                    | (u32::from(!self.is_before_level_5) * EventFlags::LEVEL_5)
-                    | (u32::from(self.is_level_7) * EventFlags::LEVEL_7),
+                    | (u32::from(!self.is_before_event_lists) * EventFlags::EVENT_LISTS)
+                    | (u32::from(self.uses_extras) * EventFlags::EXTRAS),
             ),
             dropped: self.dropped,
         }
