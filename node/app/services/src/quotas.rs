@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use ringtail_api_model::{QuotaDocument, QuotaLimits};
 use ringtail_metadata::{Metadata, Scope, Site};
-use serde::Serialize;
+use ringtail_proto::Quota;
 use serde_json::{Map, Value};
 
 use crate::{
@@ -42,10 +42,11 @@ impl QuotaService {
             &self.access.metadata_view,
             site.as_ref().map(|site| site.id),
         );
+        let (quota, overrides) = (view.quota(id), view.quota_overrides(id));
         Ok(QuotaDocument {
             site: site.map(|site| site.domain.to_string()),
-            limits: limits(view.quota(id))?,
-            overrides: limits(view.quota_overrides(id))?,
+            limits: limits(quota, |_| true),
+            overrides: limits(quota, |name| overrides.contains_key(name)),
         })
     }
 
@@ -78,25 +79,29 @@ impl QuotaService {
     }
 }
 
-/// Converts stored limits to the API's type, which has the same field names.
-fn limits(stored: impl Serialize) -> Result<QuotaLimits, ApiError> {
-    let converted = serde_json::to_value(stored).and_then(serde_json::from_value);
-    converted.map_err(ApiError::internal)
-}
-
-#[cfg(test)]
-mod tests {
-    use ringtail_proto::Quota;
-
-    use super::*;
-
-    #[test]
-    fn the_api_shows_every_limit() {
-        let quota = Quota {
-            events_per_second: Some(1),
-            ..Quota::default()
-        };
-        let shown = serde_json::to_value(limits(quota).unwrap()).unwrap();
-        assert_eq!(shown, serde_json::to_value(quota).unwrap());
+/// Returns the limits whose names are selected.
+fn limits(quota: Quota, is_selected: impl Fn(&str) -> bool) -> QuotaLimits {
+    macro_rules! convert {
+        ($($name:ident),+) => {{
+            let Quota { $($name),+ } = quota;
+            QuotaLimits { $($name: Option::from($name).filter(|_| is_selected(stringify!($name)))),+ }
+        }};
     }
+    convert!(
+        suspended,
+        may_claim_domains,
+        events_per_second,
+        events_per_month,
+        retention_days,
+        subscriptions,
+        realtime_streams,
+        sql_connections,
+        sql_statements,
+        import_chunks,
+        sign_in_links,
+        changes_per_minute,
+        erasures,
+        keys,
+        audit_records
+    )
 }

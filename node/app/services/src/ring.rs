@@ -5,6 +5,7 @@ mod audit_names;
 mod cluster_status;
 mod document;
 mod gauges;
+mod health;
 mod ingest_pause;
 mod node_status;
 mod overview;
@@ -26,6 +27,7 @@ use ringtail_partition::Partitions;
 use ringtail_peers::NodeCredentials;
 use ringtail_proto::{ErrorKind, NodeId, SiteId};
 
+pub(crate) use self::health::HealthSummary;
 use self::{
     archive_check::{ArchivePoller, check_archive_loss},
     document::RingSnapshot,

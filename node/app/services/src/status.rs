@@ -9,9 +9,7 @@ use ringtail_api_model::{
 };
 use ringtail_checkpoint::CheckpointStore;
 use ringtail_gateway::Gateway;
-use ringtail_membership::{
-    HealthSummary, NodeLifecycle, data_directory::NodeIdentity, ingest_state,
-};
+use ringtail_membership::{NodeLifecycle, data_directory::NodeIdentity, ingest_state};
 use ringtail_metadata::{MetadataView, Scope};
 use ringtail_partition::{PartitionStatus, Partitions};
 use ringtail_proto::GroupId;
@@ -24,7 +22,7 @@ use crate::{
     backfill::BackfillTracker,
     error::ApiError,
     mirror::MirrorService,
-    ring::{ClusterOverview, ClusterPoller},
+    ring::{ClusterOverview, ClusterPoller, HealthSummary},
     wire::{api_time, node_ids},
 };
 
@@ -69,7 +67,7 @@ impl StatusService {
         let summary = self.summary().await.document();
         let left_out = self.gateway.events_with_ignored_fields().into_iter();
         Ok(StatusDocument {
-            summary: serde_json::from_value(summary).map_err(ApiError::internal)?,
+            summary,
             state: self.health.state().name().to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             ingest: ingest_state(&self.router.gate(), &self.metadata_view).to_owned(),

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use crate::ApiTime;
 
@@ -83,9 +82,19 @@ pub struct HealthSummaryDocument {
     /// The other findings, as sentences.
     pub also: Vec<String>,
     /// The data behind each sentence. Newer nodes may report other kinds.
-    #[schema(value_type = Vec<HealthFindingDocument>)]
-    #[serde(default)]
-    pub findings: Vec<Value>,
+    #[serde(default, deserialize_with = "known_findings")]
+    pub findings: Vec<HealthFindingDocument>,
+}
+
+/// Reads the findings, and skips the kinds that only newer nodes know.
+fn known_findings<'de, D: serde::Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<HealthFindingDocument>, D::Error> {
+    let findings = Vec::<serde_json::Value>::deserialize(deserializer)?;
+    Ok(findings
+        .into_iter()
+        .flat_map(serde_json::from_value)
+        .collect())
 }
 
 /// One finding about the ring.
@@ -394,4 +403,18 @@ pub struct LocalGroupDocument {
     pub write_amplification: Option<f64>,
     /// Why the replica has stopped.
     pub failure: Option<String>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn findings_of_newer_nodes_are_skipped() {
+        let sent = serde_json::json!([{"kind": "newer"}, {"kind": "backup_late", "hours": 3}]);
+        assert_eq!(
+            known_findings(sent).unwrap(),
+            [HealthFindingDocument::BackupLate { hours: 3 }]
+        );
+    }
 }

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use ringtail_membership::HealthSummary;
 use ringtail_raft::Group;
 use ringtail_runtime::JobRunner;
 
-use super::overview::ClusterOverview;
+use super::{health::HealthSummary, overview::ClusterOverview};
 
 const INTERVAL: Duration = Duration::from_secs(5);
 

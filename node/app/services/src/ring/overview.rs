@@ -3,8 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use ringtail_membership::{
-    ExportFailures, HealthInput, MissingArchiveFiles, PeerHealth, ReplicaFaults, VoterCounts,
-    groups_ahead_of_clock,
+    ExportFailures, MissingArchiveFiles, PeerHealth, ReplicaFaults, groups_ahead_of_clock,
 };
 use ringtail_metadata::{
     Metadata, Node, NodeState,
@@ -18,6 +17,7 @@ use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::{Group, RaftNode};
 use ringtail_router::Router;
 
+use super::health::{HealthInput, VoterCounts};
 use crate::{archive::ArchiveService, backups::BackupAge, mirror::MirrorService};
 
 /// Describes the ring from the metadata and the peer connections. It makes no remote calls, so it is fast even if most

@@ -177,7 +177,7 @@ fn each_kind_of_cause_comes_first() {
 #[test]
 #[ignore = "slow: generates 200 shops"]
 fn quiet_weeks_rarely_name_a_cause_and_planted_causes_come_first() {
-    // Set this variable while tuning the search, so that the default seeds remain a fair measure.
+    // Published rates need seeds that were not used for tuning, which this variable selects.
     let first = std::env::var("RINGTAIL_FIRST_SEED").map_or(10_000, |seed| seed.parse().unwrap());
     check_rates(first..first + 100);
 }
