@@ -86,6 +86,9 @@ impl EventFlags {
     pub const UNVERIFIED_USER: u32 = 512;
     /// The three bits that hold the [`Presence`](crate::Presence) that the sender stated.
     pub const STATED_PRESENCE: u32 = 7 << 10;
+    /// The event is not from a sender. Retention wrote it, and its extras are a summary of expired data. The flag requires
+    /// [`Feature::Summaries`](crate::Feature::Summaries).
+    pub const SUMMARY: u32 = 1 << 13;
 
     /// Adds the flags that the rules of a generation set on all events. The rules of level 9 build on those of level 7,
     /// so they do not apply to older events.
@@ -105,6 +108,12 @@ impl EventFlags {
     #[must_use]
     pub const fn uses_order_records(self) -> bool {
         self.0 & Self::ORDER_RECORDS != 0
+    }
+
+    /// See [`Self::SUMMARY`].
+    #[must_use]
+    pub const fn is_summary(self) -> bool {
+        self.0 & Self::SUMMARY != 0
     }
 
     /// See [`Self::OWN_TIME`].

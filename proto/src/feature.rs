@@ -144,4 +144,8 @@ features! {
         /// Erasures that spare the other users of a shared device, and cover a user's other ids.
         SharedDeviceErasure,
     }
+    10 => {
+        /// Summaries of the expired visits and orders on which the kept days depend.
+        Summaries,
+    }
 }

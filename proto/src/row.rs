@@ -44,11 +44,13 @@ pub enum SiteRow {
     ExpiredSales(HourStart),
     /// The ids of the events that state a time in one UTC hour, as written by the checkpoint at an index.
     TimedIds(HourStart, LogIndex),
+    /// The summaries of expired data, by the visitor id or the hash of the order id.
+    Summaries(u64),
 }
 
 impl SiteRow {
     /// The key that sorts after all others.
-    pub const LAST: Self = Self::TimedIds(HourStart(i64::MAX), LogIndex(u64::MAX));
+    pub const LAST: Self = Self::Summaries(u64::MAX);
 }
 
 /// An update or deletion of one row.

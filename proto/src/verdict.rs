@@ -11,6 +11,8 @@ pub enum Verdict {
     Late,
     /// Its id was counted before.
     Duplicate,
+    /// Stored but not counted, because it is a [summary](crate::EventFlags::SUMMARY).
+    Summary,
     /// Not counted.
     Dropped(DropReason),
 }
@@ -19,6 +21,7 @@ impl Verdict {
     const ACCEPTED: u8 = 0;
     const LATE: u8 = 1;
     const DUPLICATE: u8 = 2;
+    const SUMMARY: u8 = 3;
     const DROPPED: u8 = 16;
 
     /// Returns the byte that encodes this verdict in replies.
@@ -28,6 +31,7 @@ impl Verdict {
             Self::Accepted => Self::ACCEPTED,
             Self::Late => Self::LATE,
             Self::Duplicate => Self::DUPLICATE,
+            Self::Summary => Self::SUMMARY,
             Self::Dropped(reason) => Self::DROPPED + reason.code(),
         }
     }
@@ -39,6 +43,7 @@ impl Verdict {
             Self::ACCEPTED => Some(Self::Accepted),
             Self::LATE => Some(Self::Late),
             Self::DUPLICATE => Some(Self::Duplicate),
+            Self::SUMMARY => Some(Self::Summary),
             Self::DROPPED.. => match DropReason::from_code(code - Self::DROPPED) {
                 Some(reason) => Some(Self::Dropped(reason)),
                 None => None,
@@ -54,17 +59,22 @@ mod tests {
 
     #[test]
     fn every_verdict_round_trips_through_its_code() {
-        let all = [Verdict::Accepted, Verdict::Late, Verdict::Duplicate]
-            .into_iter()
-            .chain(
-                DropReason::ALL
-                    .iter()
-                    .map(|reason| Verdict::Dropped(*reason)),
-            );
+        let all = [
+            Verdict::Accepted,
+            Verdict::Late,
+            Verdict::Duplicate,
+            Verdict::Summary,
+        ]
+        .into_iter()
+        .chain(
+            DropReason::ALL
+                .iter()
+                .map(|reason| Verdict::Dropped(*reason)),
+        );
         for verdict in all {
             assert_eq!(Verdict::from_code(verdict.code()), Some(verdict));
         }
-        assert_eq!(Verdict::from_code(3), None);
+        assert_eq!(Verdict::from_code(4), None);
         assert_eq!(Verdict::from_code(255), None);
     }
 }

@@ -1,6 +1,9 @@
 //! Selective reads of one site's history from the archive and the log.
 
-use std::{ops::RangeInclusive, sync::Arc};
+use std::{
+    ops::{Range, RangeInclusive},
+    sync::Arc,
+};
 
 use ringtail_archive::{
     Archive, ArchiveSelection, EntryHead, IndexKey, Replay, ReplayItem, RowView, TableKind,
@@ -68,18 +71,18 @@ impl SiteHistory {
         search: S,
         visit: fn(&mut S, RowView<'_>),
     ) -> Result<S, HistoryError> {
-        self.search_from(UnixMillis(i64::MIN), keys, search, visit)
+        self.search_in(i64::MIN..i64::MAX, Some(keys), search, visit)
             .await
     }
 
-    /// Like [`Self::search`], but may skip the events before a time.
+    /// Like [`Self::search`], but may skip the events outside a period. Without keys, it visits all events of the period.
     ///
     /// # Errors
     /// Fails if an object or a log entry cannot be read.
-    pub async fn search_from<S: Send + 'static>(
+    pub async fn search_in<S: Send + 'static>(
         &self,
-        time_min: UnixMillis,
-        keys: &[IndexKey],
+        times: Range<i64>,
+        keys: Option<&[IndexKey]>,
         mut search: S,
         visit: fn(&mut S, RowView<'_>),
     ) -> Result<S, HistoryError> {
@@ -94,9 +97,15 @@ impl SiteHistory {
             };
             for object in objects {
                 let is_candidate = TableKind::from_stored(object.table) == Some(TableKind::Events)
-                    && object.last_ms >= time_min.0
+                    && object.last_ms >= times.start
+                    && object.first_ms < times.end
                     && selection.may_match(&object);
-                if !is_candidate || !self.archive.may_have_any(&object, keys).await? {
+                if !is_candidate {
+                    continue;
+                }
+                if let Some(keys) = keys
+                    && !self.archive.may_have_any(&object, keys).await?
+                {
                     continue;
                 }
                 let (bytes, selection) = (self.archive.get(&object).await?, selection.clone());

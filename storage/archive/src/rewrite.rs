@@ -5,7 +5,9 @@ use arrow_array::{
 };
 use arrow_select::filter::filter_record_batch;
 use bytes::Bytes;
-use ringtail_proto::{Generation, LogIndex, SiteId, UnixMillis, VisitorId, stored::ArchiveObject};
+use ringtail_proto::{
+    EventFlags, Generation, LogIndex, SiteId, UnixMillis, VisitorId, stored::ArchiveObject,
+};
 
 use crate::{
     archive::path_of,
@@ -42,6 +44,8 @@ pub struct RowView<'a> {
     pub import_source: Option<&'a str>,
     /// The generation of a visit row. `None` in the other tables.
     pub generation: Option<Generation>,
+    /// The flags of an event. They are empty in the other tables.
+    pub flags: EventFlags,
 }
 
 /// The outcome of rewriting an object.
@@ -170,16 +174,18 @@ struct FilterColumns {
     user_ids: Option<DictionaryColumn>,
     import_sources: Option<DictionaryColumn>,
     generations: Option<UInt32Array>,
+    flags: Option<UInt32Array>,
 }
 
 impl FilterColumns {
     /// The columns that only some tables have.
-    const OPTIONAL: [&str; 5] = [
+    const OPTIONAL: [&str; 6] = [
         "visitor",
         "visitor_previous",
         "user_id",
         "import_source",
         "generation",
+        "flags",
     ];
 
     fn read(
@@ -209,6 +215,7 @@ impl FilterColumns {
             user_ids: DictionaryColumn::from_batch(batch, "user_id"),
             import_sources: DictionaryColumn::from_batch(batch, "import_source"),
             generations: u32s(batch, "generation").cloned(),
+            flags: u32s(batch, "flags").cloned(),
         })
     }
 
@@ -230,6 +237,7 @@ impl FilterColumns {
                 .generations
                 .as_ref()
                 .map(|generations| Generation(generations.value(row))),
+            flags: EventFlags(self.flags.as_ref().map_or(0, |flags| flags.value(row))),
         }
     }
 }

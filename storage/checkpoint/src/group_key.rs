@@ -31,6 +31,7 @@ const IMPORTED_TOTALS: u8 = 15;
 const VISITOR: u8 = 16;
 const EXPIRED_SALES: u8 = 17;
 const TIMED_IDS: u8 = 18;
+const SUMMARIES: u8 = 19;
 
 /// The key of one row of a group. Keys sort by kind, then by site and generation, then by the remaining fields. The
 /// site rows of all sites in a group are therefore adjacent, and so are all rollups of one site generation.
@@ -133,6 +134,7 @@ pub(crate) const fn kind_of(row: SiteRow) -> u8 {
         SiteRow::Visitor(..) => VISITOR,
         SiteRow::ExpiredSales(..) => EXPIRED_SALES,
         SiteRow::TimedIds(..) => TIMED_IDS,
+        SiteRow::Summaries(..) => SUMMARIES,
     }
 }
 
@@ -172,6 +174,7 @@ pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
         )),
         VISITOR => Some((SiteRow::Visitor(u64::MIN), SiteRow::Visitor(u64::MAX))),
         EXPIRED_SALES => Some((SiteRow::ExpiredSales(FIRST), SiteRow::ExpiredSales(LAST))),
+        SUMMARIES => Some((SiteRow::Summaries(u64::MIN), SiteRow::Summaries(u64::MAX))),
         TIMED_IDS => Some((
             SiteRow::TimedIds(FIRST, LogIndex(u64::MIN)),
             SiteRow::TimedIds(LAST, LogIndex(u64::MAX)),
@@ -200,9 +203,10 @@ fn put_row(bytes: &mut BytesMut, row: SiteRow) {
         SiteRow::IdFilter(hour) | SiteRow::Sales(hour) | SiteRow::ExpiredSales(hour) => {
             put_hour(bytes, hour)
         }
-        SiteRow::Order(hash) | SiteRow::Person(hash) | SiteRow::Visitor(hash) => {
-            bytes.put_u64(hash)
-        }
+        SiteRow::Order(hash)
+        | SiteRow::Person(hash)
+        | SiteRow::Visitor(hash)
+        | SiteRow::Summaries(hash) => bytes.put_u64(hash),
         SiteRow::ImportedTotals(date, number) => {
             put_hour(bytes, date);
             bytes.put_u64(number);
@@ -257,6 +261,7 @@ fn take_row(kind: u8, bytes: &mut &[u8]) -> Option<SiteRow> {
         IMPORTED_TOTALS => SiteRow::ImportedTotals(take_hour(bytes)?, bytes.try_get_u64().ok()?),
         VISITOR => SiteRow::Visitor(bytes.try_get_u64().ok()?),
         EXPIRED_SALES => SiteRow::ExpiredSales(take_hour(bytes)?),
+        SUMMARIES => SiteRow::Summaries(bytes.try_get_u64().ok()?),
         TIMED_IDS => SiteRow::TimedIds(take_hour(bytes)?, LogIndex(bytes.try_get_u64().ok()?)),
         _ => return None,
     })

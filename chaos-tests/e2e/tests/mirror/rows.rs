@@ -63,6 +63,7 @@ fn is_deterministic(key: &GroupKey) -> bool {
                 | SiteRow::Person(_)
                 | SiteRow::Visitor(_)
                 | SiteRow::ExpiredSales(_)
+                | SiteRow::Summaries(_)
         )
     )
 }

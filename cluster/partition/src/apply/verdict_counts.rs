@@ -10,6 +10,7 @@ pub(crate) fn count_verdicts(codes: &[u8]) {
             Verdict::Accepted => accepted += 1,
             Verdict::Late => late += 1,
             Verdict::Duplicate => duplicate += 1,
+            Verdict::Summary => {}
             Verdict::Dropped(reason) => {
                 metrics::counter!("ringtail_aggregate_verdicts_total", "verdict" => "dropped", "reason" => reason.name())
                     .increment(1);

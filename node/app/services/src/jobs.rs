@@ -112,6 +112,7 @@ fn erasure_job(services: &NodeServices) -> ErasureJob {
 fn retention_job(services: &NodeServices) -> RetentionJob {
     let deps = &services.deps;
     RetentionJob {
+        reports: services.reports.clone(),
         metadata: deps.metadata.clone(),
         partitions: Arc::clone(&deps.partitions),
         router: deps.router.clone(),

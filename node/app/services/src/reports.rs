@@ -47,7 +47,7 @@ pub struct ReportService {
     pub local: LocalReplicas,
     forwarder: ReportForwarder,
     clock: Arc<dyn Clock>,
-    engine: Arc<ringtail_query::ReportEngine>,
+    pub(crate) engine: Arc<ringtail_query::ReportEngine>,
 }
 
 /// An authorized report query.
@@ -187,7 +187,7 @@ impl ReportService {
 
     /// Returns the site with the requested generation, or else the serving one. If the caller has seen more generation
     /// switches than this node, this waits for the metadata to catch up.
-    async fn site_info(
+    pub(crate) async fn site_info(
         &self,
         site: &Site,
         generation: Option<u32>,

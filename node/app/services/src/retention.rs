@@ -1,12 +1,13 @@
 //! The job that enforces the retention of the sites whose groups this node leads.
 //!
-//! It writes the totals of expired days to the partition's log, whereupon every replica deletes their visits from its
-//! store, and the mirror follows. Only then may the archive remove their events. All progress is in the site's state,
+//! It writes the summaries and totals of expired days to the partition's log, whereupon every replica deletes their visits
+//! from its store, and the mirror follows. Only then may the archive remove their events. All progress is in the site's state,
 //! so a new leader resumes the work.
 //!
 //! Nothing advances while any replica still has to build a generation, because all replicas must build it from the same
 //! events.
 
+mod summaries;
 mod truncation;
 
 use std::{
@@ -22,13 +23,15 @@ use ringtail_membership::is_clock_settled;
 use ringtail_metadata::{Metadata, MetadataView, Site};
 use ringtail_partition::{Partitions, ViewAt};
 use ringtail_proto::{
-    Feature, Generation, SiteGeneration, SiteId, UnixMillis,
+    Feature, Generation, HourStart, SiteGeneration, SiteId, UnixMillis,
     stored::{SiteCommand, site_command::Change},
 };
 use ringtail_router::Router;
 use ringtail_runtime::{Clock, spawn_background};
 
-use crate::{archive::ArchiveService, error::ApiError, reprocess::ReprocessService};
+use crate::{
+    archive::ArchiveService, error::ApiError, reports::ReportService, reprocess::ReprocessService,
+};
 
 /// The interval between searches for sites that are due.
 const ROUND_INTERVAL: Duration = Duration::from_secs(2);
@@ -63,6 +66,7 @@ pub(crate) struct RetentionJob {
     pub(crate) metadata: Metadata,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) router: Router,
+    pub(crate) reports: ReportService,
     pub(crate) reprocess: ReprocessService,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) archive_service: ArchiveService,
@@ -183,7 +187,7 @@ impl RetentionJob {
         if check.awaits_imports(&view) || !is_due && view.expiry() == ExpiryBounds::NONE {
             return Ok(CHECK_INTERVAL);
         }
-        let Some(bounds) = self.expire(site.id, policy, before).await? else {
+        let Some(bounds) = self.expire(site, policy, before).await? else {
             return Ok(RETRY_INTERVAL);
         };
         let expired = ExpiredSite {
@@ -228,9 +232,27 @@ impl RetentionJob {
     /// Expires the days before `before` and returns the new bounds, or `None` if it was interrupted.
     async fn expire(
         &self,
+        site: &Site,
+        policy: Policy,
+        before: UnixMillis,
+    ) -> Result<Option<ExpiryBounds>, ApiError> {
+        // Summaries need the final visits, so the days are closed first.
+        let closed = self.advance(site.id, policy, before, |bounds| bounds.closed_before);
+        if closed.await?.is_none() {
+            return Ok(None);
+        }
+        self.store_summaries(site, before).await?;
+        self.advance(site.id, policy, before, |bounds| bounds.expired_before)
+            .await
+    }
+
+    /// Proposes commands until one of the bounds has reached the day of `before`. Returns `None` if it was interrupted.
+    async fn advance(
+        &self,
         site: SiteId,
         policy: Policy,
         before: UnixMillis,
+        bound: fn(ExpiryBounds) -> HourStart,
     ) -> Result<Option<ExpiryBounds>, ApiError> {
         let mut secret = [0; 32];
         getrandom::fill(&mut secret).map_err(ApiError::internal)?;
@@ -240,6 +262,9 @@ impl RetentionJob {
             let _rewriting = self.archive_service.rewriting_hours.lock().await;
             let ViewAt { view, reader, .. } = self.serving_view(site).await?;
             let bounds = view.expiry();
+            if bound(bounds) >= view.zone().day_of(before) {
+                return Ok(Some(bounds));
+            }
             // This replica has not applied the last command yet.
             if previous.replace(bounds) == Some(bounds) {
                 return Ok(None);

@@ -34,7 +34,7 @@
 //! | `visit` | runs, segments and the totals of a visit |
 //! | `cell` | sums, distinct visitors and rollups |
 //! | `rows` | the stored form of runs and hours |
-//! | `dedup`, `ledger` | event ids; orders, refunds, users and imported totals |
+//! | `dedup`, `ledger` | event ids; orders, refunds, users, summaries and imported totals |
 //! | `state` | [`SiteState`]: applying entries, checkpoints, the journal, expiry and erasure |
 //! | `rules`, `rule_file` | the rules with which a generation rewrites events before they are applied |
 //! | [`block`] | hours decoded for scans |
@@ -70,8 +70,9 @@ pub use daily_totals::{DailyTotals, Tally, TotalsAccuracy, TotalsColumn, TotalsR
 pub use dimension::Dimension;
 pub use goal::{Goal, GoalRules, GoalTrigger};
 pub use ledger::{
-    Alias, CopyStatus, MergedUsers, OrderSender, ReportingCurrency, Sale, SaleOrigin, SalesKind,
-    SalesTotal, TOTALS_ID_BITS, TotalsCatalog,
+    Alias, CopyStatus, ExpiredPurchase, ExpiredVisit, MergedUsers, OrderAttributes, OrderSender,
+    ReportingCurrency, Sale, SaleOrigin, SalesKind, SalesTotal, Summary, SummaryContent,
+    TOTALS_ID_BITS, TotalsCatalog, VisitorHistory,
 };
 pub use money::Money;
 pub use ringtail_proto::VisitTotals;

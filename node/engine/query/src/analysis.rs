@@ -7,6 +7,7 @@ mod change_history;
 mod changes;
 mod context;
 mod experiment;
+mod expiry;
 mod filter_label;
 mod funnel;
 mod journeys;

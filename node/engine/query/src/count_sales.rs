@@ -9,9 +9,9 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_analytics::{HOUR_MS, Sale};
+use ringtail_analytics::{HOUR_MS, Sale, Zone};
 use ringtail_api_model::Metric;
-use ringtail_proto::{EventItem, UnixMillis};
+use ringtail_proto::{EventItem, HourStart, UnixMillis};
 use ringtail_scan::{Field, Filter, UserLinks};
 
 use crate::{
@@ -143,7 +143,7 @@ impl SalesCounter<'_> {
         let attribution = if fields.is_empty() && filter.is_everything() {
             Attribution::new()
         } else {
-            self.attribute(filter, fields, overflow_events)?
+            self.attribute(filter.clone(), fields.clone(), overflow_events)?
         };
         let (currency, rows_max) = (
             self.visits.site.currency.as_ref(),
@@ -173,8 +173,9 @@ impl SalesCounter<'_> {
             })
             .transpose()?;
         self.for_each_sale(&mut |bucket, sale| {
-            let groups = sale.origin.and_then(|origin| attribution.get(&origin.mark));
-            for group in groups.unwrap_or(&unattributed) {
+            let summarized = self.visits.summarized_groups(sale, &filter, &fields)?;
+            let scanned = sale.origin.and_then(|origin| attribution.get(&origin.mark));
+            for group in scanned.or(summarized.as_ref()).unwrap_or(&unattributed) {
                 let mut rows: BTreeMap<Vec<RowValue>, Vec<&EventItem>> = BTreeMap::new();
                 if needs_item {
                     let is_match =
@@ -325,16 +326,22 @@ impl SalesCounter<'_> {
             }
             Ok(())
         })?;
-        let mut ranges: Vec<Range<UnixMillis>> = Vec::new();
-        for hour in hours {
-            match ranges.last_mut() {
-                Some(last) if hour.0 - last.end.0 <= GAP_MS_MAX => last.end = zone.hour_end(hour),
-                _ => ranges.push(UnixMillis(hour.0)..zone.hour_end(hour)),
-            }
-        }
+        let mut ranges = hour_ranges(zone, hours);
         ranges.extend(needs_span.then_some(span));
         Ok(ranges)
     }
+}
+
+/// Returns ranges that cover some hours, and the short gaps between them.
+pub(crate) fn hour_ranges(zone: &Zone, hours: BTreeSet<HourStart>) -> Vec<Range<UnixMillis>> {
+    let mut ranges: Vec<Range<UnixMillis>> = Vec::new();
+    for hour in hours {
+        match ranges.last_mut() {
+            Some(last) if hour.0 - last.end.0 <= GAP_MS_MAX => last.end = zone.hour_end(hour),
+            _ => ranges.push(UnixMillis(hour.0)..zone.hour_end(hour)),
+        }
+    }
+    ranges
 }
 
 /// Returns the key of the person who placed an order.

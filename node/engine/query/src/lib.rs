@@ -30,6 +30,7 @@ mod matching;
 mod metric;
 mod metric_value;
 mod order;
+mod order_attributes;
 mod paired_buckets;
 mod period;
 mod plan;

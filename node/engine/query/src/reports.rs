@@ -48,7 +48,7 @@ const UNCONVERTED_NOTE: &str =
 const NO_CURRENCY_NOTE: &str =
     "sales are listed by currency, because the site has no reporting currency";
 /// Added when a query depends on earlier visits, some of which have expired.
-const EXPIRED_HISTORY_NOTE: &str = "the visits before expired_before were deleted, so people who came back since then can count as new";
+const EXPIRED_HISTORY_NOTE: &str = "the visits before expired_before were deleted, so people who stayed away for longer than the site's retention count as new";
 /// Added when a query counts users or depends on earlier visits.
 const PEOPLE_NOTE: &str = "visitors without a visitor id or user id count as one user per day; their visitor type, visit number and first source are unknown";
 

@@ -18,6 +18,7 @@ mod matcher;
 mod metric;
 mod retention;
 mod suggestion;
+mod summaries;
 mod visit;
 mod visit_list;
 mod window;

@@ -128,6 +128,18 @@ impl Filter {
         }
     }
 
+    /// Evaluates the filter for a visit of one event, given the values of each field.
+    #[must_use]
+    pub fn matches_event<'a>(&self, values: &dyn Fn(&Field) -> Vec<&'a str>) -> bool {
+        match self {
+            Self::All(children) => children.iter().all(|child| child.matches_event(values)),
+            Self::Any(children) => children.iter().any(|child| child.matches_event(values)),
+            Self::Not(child) => !child.matches_event(values),
+            Self::HasDone(child) => child.matches_event(values),
+            Self::Value(field, matcher) => values(field).iter().any(|it| matcher.matches(it)),
+        }
+    }
+
     /// Returns true if the filter has no conditions.
     #[must_use]
     pub fn is_everything(&self) -> bool {

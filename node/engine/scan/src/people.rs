@@ -1,14 +1,14 @@
 //! The user of each visit, and the visit's place in that person's history.
 //!
-//! Both are computed for each query, from the links and the earlier visits. Storing them in the visits would make one
-//! late event or link rewrite all of the person's later hours.
+//! Both are computed for each query, from the links, the earlier visits and the summaries of expired ones. Storing them in
+//! the visits would make one late event or link rewrite all of the person's later hours.
 
-use std::sync::Arc;
+use std::{ops::ControlFlow, sync::Arc};
 
 use hashbrown::{HashMap, HashSet};
 use ringtail_analytics::{
     DAY_MS, Dimension, NO_VALUE, REMAINDER, SiteView, StateError, ValueId,
-    block::{BlockSegment, ColumnSet, EventColumn, HitKind, IdSet, TextTable, VisitBlock},
+    block::{BlockSegment, ColumnSet, EventColumn, HitKind, IdMap, IdSet, TextTable, VisitBlock},
 };
 use ringtail_proto::{HourStart, RowReader, SiteRow, Text, UnixMillis};
 
@@ -63,6 +63,15 @@ struct VisitStart {
     knows_source: bool,
 }
 
+/// The visits of one person under one visitor id that a summary covers. The last ones may still be stored too.
+struct SummarizedVisits {
+    visitor: u64,
+    period: (i64, i64),
+    count: u32,
+    /// The start and the source of the first visit.
+    first: (i64, u32),
+}
+
 impl People {
     /// Loads the histories of the visits in `with_history`. Returns `None` if that exceeds a limit.
     ///
@@ -96,8 +105,44 @@ impl People {
         let Some(starts) = people.find_starts(source, &person_keys, end_ms, &mut sources)? else {
             return Ok(None);
         };
-        people.number_visits(starts, &runs, &sources);
+        let summarized = people.find_summarized(source, &person_keys, &mut sources)?;
+        people.number_visits(starts, &summarized, &runs, &sources);
         Ok(Some(people))
+    }
+
+    /// Returns the summarized visits of these people.
+    fn find_summarized(
+        &self,
+        source: &PeopleSource<'_>,
+        person_keys: &IdSet<u64>,
+        sources: &mut TextTable,
+    ) -> Result<IdMap<u64, Vec<SummarizedVisits>>, StateError> {
+        let mut found = IdMap::<_, Vec<_>>::default();
+        if person_keys.is_empty() {
+            return Ok(found);
+        }
+        source
+            .view
+            .for_each_history(source.rows, &mut |summary, history| {
+                let person = self.links.person_of(summary.visitor, history);
+                if let Some((period, (start_ms, first_source))) =
+                    history.period.zip(history.first_visit.as_ref())
+                    && history.visits > 0
+                    && person_keys.contains(&person)
+                {
+                    found.entry(person).or_default().push(SummarizedVisits {
+                        visitor: summary.visitor,
+                        period,
+                        count: history.visits,
+                        first: (
+                            *start_ms,
+                            sources.intern(source_label(first_source.as_deref())),
+                        ),
+                    });
+                }
+                ControlFlow::Continue(())
+            })?;
+        Ok(found)
     }
 
     /// Returns the starts of these people's visits, at least up to `end_ms`, or `None` if that exceeds a limit.
@@ -150,6 +195,7 @@ impl People {
     fn number_visits(
         &mut self,
         mut starts: Vec<VisitStart>,
+        summarized: &IdMap<u64, Vec<SummarizedVisits>>,
         runs: &HashSet<RunKey>,
         sources: &TextTable,
     ) {
@@ -165,14 +211,26 @@ impl People {
         });
         let (mut texts, mut entries) = (Vec::new(), HashMap::new());
         for visits in starts.chunk_by(|one, other| one.person == other.person) {
-            let Some(first_source) = visits
-                .iter()
-                .find(|it| !it.is_unattended)
-                .map(|first| first.source)
-            else {
+            let summarized = visits.first().and_then(|it| summarized.get(&it.person));
+            let summarized = summarized.into_iter().flatten();
+            let stored = visits.iter().filter(|it| !it.is_unattended);
+            let first_stored = stored.clone().next().map(|it| (it.time_ms, it.source));
+            let firsts = summarized.clone().map(|it| it.first).chain(first_stored);
+            let Some((_, first_source)) = firsts.min_by_key(|(start_ms, _)| *start_ms) else {
                 continue;
             };
-            let mut number = 0;
+            let counted_twice = stored.filter(|visit| {
+                summarized.clone().any(|it| {
+                    it.visitor == visit.visitor
+                        && it.period.0 <= visit.time_ms
+                        && visit.run_first_ms <= it.period.1
+                })
+            });
+            let counted_twice = counted_twice.count() as u32;
+            let mut number = summarized
+                .map(|it| it.count)
+                .sum::<u32>()
+                .saturating_sub(counted_twice);
             for visit in visits {
                 // An event without a visit has the history of the person's latest visit.
                 number += u32::from(!visit.is_unattended);
@@ -256,15 +314,19 @@ pub(crate) fn has_lasting_id(block: &VisitBlock, segment: &BlockSegment) -> bool
     details.any(|details| details.values_of(HitKind::LASTING).next().is_some())
 }
 
-/// Interns the label of a segment's source. It is never empty, because an empty history field means "unknown".
 fn intern_source(block: &VisitBlock, segment: &BlockSegment, sources: &mut TextTable) -> u32 {
     let values = block.values().filter(|_| segment.acquisition != REMAINDER);
     let source = values.map(|values| values.value(Dimension::Source, segment.acquisition));
-    sources.intern(match source.as_deref() {
+    sources.intern(source_label(source.as_deref()))
+}
+
+/// Returns the label of a source. It is never empty, because an empty history field means "unknown".
+fn source_label(source: Option<&str>) -> &str {
+    match source {
         None => "(other)",
         Some("") => "Direct / None",
         Some(source) => source,
-    })
+    }
 }
 
 /// Returns one field of an entry in the dictionary of [`People`].

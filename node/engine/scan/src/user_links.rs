@@ -3,7 +3,7 @@
 use std::{num::NonZeroU64, ops::ControlFlow};
 
 use ringtail_analytics::{
-    MergedUsers, SiteView,
+    MergedUsers, SiteView, VisitorHistory,
     block::{BlockSegment, IdMap, Sighting, VisitorLink, key_of},
 };
 use ringtail_proto::{RowReader, is_placeholder_id};
@@ -137,6 +137,14 @@ impl UserLinks {
         let only = self.only_users.get(&visitor)?;
         only.map(NonZeroU64::get)
             .or_else(|| self.nearest_user(visitor, period))
+    }
+
+    /// Returns the person to whom a visitor's summarized history belongs.
+    pub(crate) fn person_of(&self, visitor: u64, history: &VisitorHistory) -> u64 {
+        let known = history.user.map(|user| self.merged.current(user));
+        known
+            .or_else(|| self.user_at(visitor, history.period?))
+            .unwrap_or(visitor)
     }
 
     #[cold]

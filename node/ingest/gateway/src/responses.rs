@@ -93,6 +93,7 @@ impl EventsResponse {
         match verdict {
             Verdict::Accepted => self.accepted += 1,
             Verdict::Late => self.pending += 1,
+            Verdict::Summary => {}
             Verdict::Duplicate => self.duplicate += 1,
             Verdict::Dropped(reason) => self.add_drop(EventError::from(reason).at(position)),
         }

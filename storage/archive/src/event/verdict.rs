@@ -13,6 +13,7 @@ pub(crate) fn to_names(code: u8) -> (Bytes, Option<Bytes>) {
         Some(Verdict::Accepted) => "accepted",
         Some(Verdict::Late) => "late",
         Some(Verdict::Duplicate) => "duplicate",
+        Some(Verdict::Summary) => "summary",
         Some(Verdict::Dropped(_)) => "dropped",
         None if code >= DROPPED => "dropped",
         None => return (code_name(u32::from(code)), None),
@@ -29,6 +30,7 @@ pub(crate) fn from_names(verdict: &str, reason: Option<&str>) -> Option<u8> {
         "accepted" => Some(Verdict::Accepted.code()),
         "late" => Some(Verdict::Late.code()),
         "duplicate" => Some(Verdict::Duplicate.code()),
+        "summary" => Some(Verdict::Summary.code()),
         "dropped" => DROPPED.checked_add(u8::try_from(reason_code(reason?)?).ok()?),
         other => u8::try_from(parse_code_name(other)?).ok(),
     }

@@ -75,6 +75,7 @@ fn any_key() -> impl Strategy<Value = GroupKey> {
         any::<u64>().prop_map(SiteRow::Order),
         any::<u64>().prop_map(SiteRow::Person),
         any::<u64>().prop_map(SiteRow::Visitor),
+        any::<u64>().prop_map(SiteRow::Summaries),
         hour().prop_map(SiteRow::ExpiredSales),
         (hour(), any::<u64>()).prop_map(|(hour, index)| SiteRow::TimedIds(hour, LogIndex(index))),
         (hour(), any::<u64>()).prop_map(|(date, number)| SiteRow::ImportedTotals(date, number)),

@@ -60,6 +60,7 @@ impl ImportCounts {
         match verdict {
             Verdict::Accepted | Verdict::Late => self.accepted += 1,
             Verdict::Duplicate => self.duplicates += 1,
+            Verdict::Summary => {}
             Verdict::Dropped(reason) => self.count_dropped(reason),
         }
     }

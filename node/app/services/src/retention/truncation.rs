@@ -10,7 +10,7 @@ use ringtail_history::{EventPosition, EventStream, Removal, StreamItem, StreamSo
 use ringtail_metadata::Site;
 use ringtail_partition::ViewAt;
 use ringtail_proto::{
-    GroupId, HourStart, RowReader, SiteId, SiteRow, UnixMillis,
+    EventFlags, GroupId, HourStart, RowReader, SiteId, SiteRow, UnixMillis,
     stored::{ArchiveChange, CarriedRemoval},
 };
 use ringtail_runtime::spawn_background;
@@ -78,7 +78,8 @@ impl RetentionJob {
             let StreamItem::Slice(slice) = item.map_err(ApiError::internal)? else {
                 continue;
             };
-            for event in slice.events().iter().flat_map(|events| &events.events) {
+            let events = slice.events().into_iter().flat_map(|events| &events.events);
+            for event in events.filter(|event| !EventFlags(event.flags).is_summary()) {
                 let time = match event.time_ms {
                     0 => slice.entry.leader_time,
                     time_ms => UnixMillis(time_ms),

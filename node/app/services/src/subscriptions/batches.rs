@@ -194,10 +194,12 @@ impl SubscriptionReader {
     }
 }
 
-/// Returns true if events with this verdict are sent. Erased events are always omitted, as in the archive.
+/// Returns true if events with this verdict are sent. Erased events and summaries are always omitted.
 fn is_included(code: u8, includes_uncounted: bool) -> bool {
-    event::is_counted(code)
-        || includes_uncounted && code != Verdict::Dropped(DropReason::Erased).code()
+    match Verdict::from_code(code) {
+        Some(Verdict::Summary | Verdict::Dropped(DropReason::Erased)) => false,
+        _ => includes_uncounted || event::is_counted(code),
+    }
 }
 
 #[cfg(test)]
@@ -205,9 +207,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn erased_events_are_omitted_from_uncounted_events() {
+    fn erased_events_and_summaries_are_omitted_from_uncounted_events() {
         let code = |reason| Verdict::Dropped(reason).code();
         assert!(!is_included(code(DropReason::Erased), true));
+        assert!(!is_included(Verdict::Summary.code(), true));
         assert!(is_included(code(DropReason::ExcludedCountry), true));
     }
 }

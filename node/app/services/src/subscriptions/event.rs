@@ -139,7 +139,7 @@ fn verdict_names(code: u8) -> (&'static str, &'static str) {
         Some(Verdict::Late) => ("late", ""),
         Some(Verdict::Duplicate) => ("duplicate", ""),
         Some(Verdict::Dropped(reason)) => ("dropped", reason.name()),
-        None => ("unknown", ""),
+        Some(Verdict::Summary) | None => ("unknown", ""),
     }
 }
 

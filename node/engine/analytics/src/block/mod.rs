@@ -29,7 +29,7 @@ pub use crate::{
         derive::{SegmentTotals, VISIT_HOURS_MAX, visit_totals},
         details::{Detail, Details},
         event_kind::EventKind,
-        extras::{CAMPAIGN_DIMENSIONS, campaign_field, item_field, parse_rate},
+        extras::{CAMPAIGN_DIMENSIONS, campaign_field, campaign_text, item_field, parse_rate},
         hit_sum::HitKind,
         views::{EntryExitViews, PageView, page_hash},
     },

@@ -11,7 +11,8 @@ use super::{
 use crate::{SiteView, StateError};
 
 impl SiteView {
-    /// Visits the key of each user with its links, in no particular order, until `each` breaks.
+    /// Visits the key of each user with its links, in no particular order, until `each` breaks. A user occurs
+    /// again for each link that remains only in a summary.
     ///
     /// # Errors
     ///
@@ -21,26 +22,18 @@ impl SiteView {
         rows: &dyn RowReader,
         each: &mut dyn FnMut(u64, &[VisitorLink]) -> ControlFlow<()>,
     ) -> Result<(), StateError> {
-        self.ledger
-            .for_each_person(rows, &mut |key, person| each(key, &person.links))
-    }
-
-    /// Returns the links of the user with this key.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a row cannot be read.
-    pub fn user_links(
-        &self,
-        user: u64,
-        rows: &dyn RowReader,
-    ) -> Result<Vec<VisitorLink>, StateError> {
-        Ok(self
-            .ledger
-            .people
-            .get(SiteRow::Person(user), rows)?
-            .links
-            .clone())
+        let mut flow = ControlFlow::Continue(());
+        self.ledger.for_each_person(rows, &mut |key, person| {
+            flow = each(key, &person.links);
+            flow
+        })?;
+        self.for_each_history(
+            rows,
+            &mut |_, history| match history.user.zip(history.link) {
+                Some((user, link)) if flow.is_continue() => each(user, &[link]),
+                _ => flow,
+            },
+        )
     }
 
     /// Returns the UTC hours that overlap `first..=last` and may have orders or refunds.
@@ -161,12 +154,15 @@ impl SiteView {
         visitor: u64,
         rows: &dyn RowReader,
     ) -> Result<Vec<Sighting>, StateError> {
-        Ok(self
+        let row = self.ledger.visitors.get(SiteRow::Visitor(visitor), rows)?;
+        let summaries = self
             .ledger
-            .visitors
-            .get(SiteRow::Visitor(visitor), rows)?
-            .sightings
-            .clone())
+            .summaries
+            .get(SiteRow::Summaries(visitor), rows)?;
+        let mut sightings = row.sightings.clone();
+        sightings.extend(summaries.iter().filter_map(|it| it.history()?.sighting));
+        sightings.sort_unstable();
+        Ok(sightings)
     }
 }
 

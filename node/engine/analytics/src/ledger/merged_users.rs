@@ -3,11 +3,14 @@
 //! Aliases are resolved for each query, so the result does not depend on their order of arrival. One without a key can
 //! only replace an id that no key has named, so it never merges two users of a shop's server.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, ops::ControlFlow};
 
 use ringtail_proto::{RowReader, SiteRow};
 
-use crate::{SiteView, StateError, id_hash::IdMap};
+use crate::{
+    SiteView, StateError,
+    id_hash::{IdMap, IdSet},
+};
 
 /// A statement that a user had another id before. Those with a key sort first, and then the earlier ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,6 +41,14 @@ impl MergedUsers {
         rows: &dyn RowReader,
     ) -> Result<Self, StateError> {
         aliases.sort_unstable();
+        let mut verified_earlier = IdSet::default();
+        if aliases.iter().any(|alias| alias.is_unverified) {
+            view.for_each_history(rows, &mut |_, history| {
+                let is_verified = history.link.is_some_and(|link| link.is_verified());
+                verified_earlier.extend(history.user.filter(|_| is_verified));
+                ControlFlow::Continue(())
+            })?;
+        }
         let mut merged = Self::default();
         for alias in aliases {
             let user = merged.find(alias.user);
@@ -46,7 +57,10 @@ impl MergedUsers {
                 continue;
             }
             let row = SiteRow::Person(alias.former);
-            if !(alias.is_unverified && view.ledger.people.get(row, rows)?.is_verified()) {
+            let is_rejected = alias.is_unverified
+                && (verified_earlier.contains(&alias.former)
+                    || view.ledger.people.get(row, rows)?.is_verified());
+            if !is_rejected {
                 merged.replacements.insert(alias.former, user);
             }
         }

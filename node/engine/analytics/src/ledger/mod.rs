@@ -10,6 +10,7 @@ mod order;
 mod order_ids;
 mod person;
 mod sale;
+mod summary;
 mod table;
 mod visitor;
 
@@ -35,6 +36,10 @@ pub use person::VisitorLink;
 pub(crate) use person::{Join, LinkTrust, Person, UserEvent, VisitorKind};
 pub use ringtail_proto::subject_hash::key_of;
 pub use sale::{ReportingCurrency, Sale, SaleOrigin};
+pub(crate) use summary::SUMMARY_ROWS;
+pub use summary::{
+    ExpiredPurchase, ExpiredVisit, OrderAttributes, Summary, SummaryContent, VisitorHistory,
+};
 use table::Table;
 pub use visitor::Sighting;
 use visitor::Visitor;
@@ -65,6 +70,7 @@ pub(crate) struct Ledger {
     people: Table<Person>,
     visitors: Table<Visitor>,
     expired: Table<ExpiredSales>,
+    summaries: Table<Vec<Summary>>,
     /// The number of items in the changed sales.
     unsaved_items: usize,
     pub(crate) imported: ImportedRows,
@@ -231,7 +237,7 @@ impl Ledger {
         for key in people {
             self.person_mut(key, rows)?.remove_before(time_ms);
         }
-        Ok(())
+        self.remove_summaries(rows, |it| it.needed_until_ms < time_ms)
     }
 
     fn unsaved_rows(&self) -> usize {
@@ -240,6 +246,7 @@ impl Ledger {
             + self.people.unsaved_rows()
             + self.visitors.unsaved_rows()
             + self.expired.unsaved_rows()
+            + self.summaries.unsaved_rows()
             + self.imported.unsaved_rows()
     }
 
@@ -252,7 +259,8 @@ impl Ledger {
         let loaded = self.orders.loaded_bytes
             + self.sales.loaded_bytes
             + self.people.loaded_bytes
-            + self.visitors.loaded_bytes;
+            + self.visitors.loaded_bytes
+            + self.summaries.loaded_bytes;
         self.unsaved_rows() * ROW_BYTES + self.unsaved_items * ITEM_BYTES + loaded
     }
 
@@ -264,6 +272,7 @@ impl Ledger {
             writes.extend(ledger.people.writes());
             writes.extend(ledger.visitors.writes());
             writes.extend(ledger.expired.writes());
+            writes.extend(ledger.summaries.writes());
             writes.extend(ledger.imported.writes());
             *ledger = Arc::new(Self::stored_at(ledger.changed_at));
         }

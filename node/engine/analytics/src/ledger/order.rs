@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Sale, SaleOrigin};
 use expiry::ExpiredOrder;
-pub(super) use expiry::KeptRefunds;
+pub(super) use expiry::{KeptRefunds, expired_id};
 pub use record::CopyStatus;
 use record::OrderRecord;
 pub(crate) use record::Statement;

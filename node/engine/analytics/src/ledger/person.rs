@@ -160,6 +160,11 @@ impl VisitorLink {
         }
     }
 
+    /// Returns true if an event with a key may have made the link.
+    pub(super) const fn is_verified(&self) -> bool {
+        !self.class.is_unverified
+    }
+
     /// Returns the alias that a link of `user` records, or `None` if it names a visitor.
     #[must_use]
     pub fn as_alias(&self, user: u64) -> Option<Alias> {
@@ -264,7 +269,7 @@ impl Person {
 
     /// Returns true if an event with a key may have named the user.
     pub(super) fn is_verified(&self) -> bool {
-        self.links.iter().any(|link| !link.class.is_unverified)
+        self.links.iter().any(VisitorLink::is_verified)
     }
 
     /// Records an event without a device, and adds its joins.

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use ringtail_proto::{
-    UnixMillis,
+    EventFlags, UnixMillis,
     stored::{Acquisition, EventBatch, SiteEvents, StoredEvent},
 };
 
@@ -113,7 +113,7 @@ impl<'r, 'a> Rewriter<'r, 'a> {
             // The event is malformed and must stay malformed, but its invalid position could otherwise refer to a row
             // that the rules add.
             change.page = INVALID_POSITION;
-        } else if time_ms >= rules.from_ms {
+        } else if time_ms >= rules.from_ms && !EventFlags(event.flags).is_summary() {
             self.rewrite(event, &mut change);
         }
         if change == EventChange::none(event) {

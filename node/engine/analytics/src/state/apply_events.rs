@@ -14,10 +14,10 @@ use super::{
     event_fields::EventFields,
     imports::MarkVerdict,
     orders::{CopyChange, LedgerEffect},
-    resolve::{BatchPositions, decide_time, resolve},
+    resolve::{BatchPositions, decide_time, effective_time, resolve},
     site_state::{LATE_EVENTS_HARD_MAX, SiteState},
 };
-use crate::RewrittenEvents;
+use crate::{RewrittenEvents, Summary};
 
 /// The data that the events of one slice share while they are applied.
 struct SliceState {
@@ -128,6 +128,9 @@ impl SiteState {
             let reason = code.and_then(DropReason::from_code);
             return Ok(self.drop_event(reason.unwrap_or(DropReason::Malformed)));
         }
+        if EventFlags(event.flags).is_summary() {
+            return self.apply_summary(event, tables, rows);
+        }
         let time_ms = match decide_time(event, self.leader_time, is_import) {
             Ok(time_ms) => time_ms,
             Err(reason) => return Ok(self.drop_event(reason)),
@@ -180,7 +183,7 @@ impl SiteState {
             self.add_to_ledger(&fields, role, &mut slice.order_updates, rows)?;
         match verdict {
             Verdict::Dropped(reason) => return Ok(self.drop_event(reason)),
-            Verdict::Duplicate => return Ok(Verdict::Duplicate),
+            Verdict::Duplicate | Verdict::Summary => return Ok(verdict),
             Verdict::Accepted | Verdict::Late => {}
         }
         if !is_import && !is_known {
@@ -205,6 +208,20 @@ impl SiteState {
         } else {
             Ok(Verdict::Accepted)
         }
+    }
+
+    fn apply_summary(
+        &mut self,
+        event: &stored::StoredEvent,
+        tables: BatchTables<'_>,
+        rows: &dyn RowReader,
+    ) -> Result<Verdict, StateError> {
+        let time_ms = effective_time(event, self.leader_time);
+        let Some(summary) = Summary::from_event(event, time_ms, tables) else {
+            return Ok(self.drop_event(DropReason::Malformed));
+        };
+        self.ledger_mut().add_summary(&summary, rows)?;
+        Ok(Verdict::Summary)
     }
 
     fn add_to_visit(

@@ -8,7 +8,7 @@ use ringtail_proto::{HourStart, RowReader, SiteRow};
 use super::{RowChanges, error::StateError, site_state::SiteState};
 use crate::{
     REMAINDER, ValueId, Values,
-    ledger::LEDGER_ROWS,
+    ledger::{LEDGER_ROWS, SUMMARY_ROWS},
     rows::{stored_hour::StoredHour, stored_row::rows_of_run},
     visit::{hit_sum::HitKind, remap::Remap},
 };
@@ -122,6 +122,7 @@ fn visit_stored(
             SiteRow::HourRollup(expired_before),
         ),
         LEDGER_ROWS,
+        SUMMARY_ROWS,
     ] {
         rows.range(from, to, &mut |row, bytes| {
             let Err(error) = visit_row(row, &bytes, expired_before, visit) else {
@@ -153,6 +154,7 @@ fn visit_row(
         | SiteRow::Order(_)
         | SiteRow::Person(_)
         | SiteRow::Visitor(_)
+        | SiteRow::Summaries(_)
         | SiteRow::ExpiredSales(_) => {
             visit(Item::Totals(hash_of(&[bytes])));
         }

@@ -93,7 +93,8 @@ pub const CAMPAIGN_DIMENSIONS: [Dimension; Acquisition::LEN] = [
 ];
 
 /// Joins the fields of an acquisition into one dictionary value.
-pub(crate) fn campaign_text(fields: [&[u8]; Acquisition::LEN]) -> String {
+#[must_use]
+pub fn campaign_text(fields: [&[u8]; Acquisition::LEN]) -> String {
     fields
         .map(|field| String::from_utf8_lossy(field).replace(SEPARATOR, " "))
         .join(SEPARATOR)

@@ -21,6 +21,7 @@ use crate::{
     count::value_label,
     dimension::{Interval, QueryDimension},
     error::invalid,
+    expired::expired_before,
     filter::FilterParser,
     period::TimeRange,
     plan::QueryPlan,
@@ -112,6 +113,7 @@ impl<'a> AnalysisContext<'a> {
             date_range: plan.bounds(&plan.main),
             comparison_date_range: plan.comparison.as_ref().map(|span| plan.bounds(span)),
             timezone: plan.calendar.name().to_owned(),
+            expired_before: expired_before(source).map(|at| plan.calendar.rfc3339(at)),
         };
         result.into_response(comparison, meta)
     }

@@ -126,7 +126,9 @@ impl AnalysisContext<'_> {
         let is_small = events <= FAST_EVENTS_MAX
             && events as usize * conditions <= self.engine.fast.limits.tests_max;
         match is_small.then(|| run_urgent(|| run_in_lane(false))) {
-            None | Some(Err(QueryError::TooManyEvents)) => run_in_background(|| run_in_lane(true)),
+            None | Some(Err(QueryError::TooManyEvents | QueryError::TooManyRows(_))) => {
+                run_in_background(|| run_in_lane(true))
+            }
             Some(result) => result,
         }
     }
@@ -217,7 +219,10 @@ impl AnalysisContext<'_> {
         people.ok_or(QueryError::TooManyEvents).map(Some)
     }
 
-    fn user_links(&self, counter: &VisitCounter<'_>) -> Result<Arc<UserLinks>, QueryError> {
+    pub(super) fn user_links(
+        &self,
+        counter: &VisitCounter<'_>,
+    ) -> Result<Arc<UserLinks>, QueryError> {
         if let Some(links) = self.user_links.get() {
             return Ok(Arc::clone(links));
         }

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, ops::Range};
 
 use hashbrown::HashMap;
 use ringtail_analytics::{
-    Dimension,
+    Dimension, ExpiredVisit,
     block::{CAMPAIGN_DIMENSIONS, EventColumn, HitKind, IdSet, campaign_field},
 };
 
@@ -89,6 +89,8 @@ struct Touch {
     time_ms: i64,
     group: u32,
     has_source: bool,
+    /// An expired visit is credited, but cannot be listed.
+    is_expired: bool,
 }
 
 #[derive(Default)]
@@ -109,6 +111,16 @@ impl Analyzer<'_> {
             query.period.start - query.lookback_ms,
             |visit: &TouchingVisit| !visit.conversions.is_empty(),
             |window, people| read_touches(window, query, &labels, people),
+            |history| {
+                let stored_from_ms = self.source.view.visits_from_ms();
+                let expired = history
+                    .recent_visits
+                    .iter()
+                    .filter(|it| it.end_ms < stored_from_ms);
+                expired
+                    .map(|it| (it.start_ms, restore_touches(it, &query.grouping, &labels)))
+                    .collect()
+            },
         )?;
         let cell = query
             .cell
@@ -176,6 +188,7 @@ fn read_touches(
                 time_ms: visit.key.start_ms,
                 group: labeler.group(visit, None),
                 has_source: !is_direct.search(visit),
+                is_expired: false,
             };
             let clicks =
                 campaign_clicks(visit, &mut events)?
@@ -192,6 +205,7 @@ fn read_touches(
                             time_ms,
                             group,
                             has_source: true,
+                            is_expired: false,
                         }
                     });
             let clicks: Box<[Touch]> = clicks.collect();
@@ -209,8 +223,39 @@ fn read_touches(
     Ok(kept.finish(window.analyzer))
 }
 
+/// Returns the touches of an expired visit. They belong to the remainder of every field that does not describe campaigns.
+fn restore_touches(
+    visit: &ExpiredVisit,
+    grouping: &Grouping<'_>,
+    labels: &Labels<'_, String>,
+) -> TouchingVisit {
+    let touch = |time_ms, campaign: Option<&str>| {
+        let field = |dimension| campaign_field(campaign?, dimension);
+        let value = match grouping.field {
+            Field::Dimension(dimension) => field(dimension),
+            _ => None,
+        };
+        Touch {
+            time_ms,
+            group: labels.number((grouping.label)(value)),
+            has_source: field(Dimension::Source) != Some(""),
+            is_expired: true,
+        }
+    };
+    let clicks = visit.clicks.iter().map(|(time_ms, campaign)| Touch {
+        has_source: true,
+        ..touch(*time_ms, Some(campaign))
+    });
+    TouchingVisit {
+        start: touch(visit.start_ms, visit.campaign.as_deref()),
+        is_attended: true,
+        clicks: clicks.collect(),
+        conversions: Box::default(),
+    }
+}
+
 /// Returns the time of the first event from each campaign other than the visit's own. Reloads repeat a campaign.
-fn campaign_clicks<'w>(
+pub(super) fn campaign_clicks<'w>(
     visit: &Visit<'_, 'w>,
     events: &mut Vec<VisitEvent>,
 ) -> Result<Vec<(i64, &'w str)>, ScanError> {
@@ -296,7 +341,7 @@ impl AttributionFold {
                 {
                     credit.add_share(conversion, index, credited.len() as i128);
                 }
-                if cell == Some((model, touch.group)) {
+                if cell == Some((model, touch.group)) && !touch.is_expired {
                     self.counts.cell_visits.insert(*visit);
                 }
             }

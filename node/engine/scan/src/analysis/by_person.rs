@@ -1,8 +1,8 @@
 //! Grouping of the records of visits by person.
 
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 
-use ringtail_analytics::block::IdSet;
+use ringtail_analytics::{VisitorHistory, block::IdSet};
 
 use super::{
     analyzer::Analyzer,
@@ -62,7 +62,8 @@ impl<T> WindowRecords<T> {
 
 impl Analyzer<'_> {
     /// Reads a period, and then the time from `from_ms` up to it for the people who have a record that `needs_history`.
-    /// `read` receives those people for the earlier windows.
+    /// `read` receives those people for the earlier windows. `restore` returns the records that a summary has of expired
+    /// visits, each with its start.
     pub(super) fn read_with_history<T: Send>(
         &self,
         period: &Range<i64>,
@@ -70,10 +71,13 @@ impl Analyzer<'_> {
         needs_history: impl Fn(&T) -> bool,
         read: impl Fn(&mut Window<'_>, Option<&IdSet<u64>>) -> Result<WindowRecords<T>, ScanError>
         + Sync,
+        restore: impl Fn(&VisitorHistory) -> Vec<(i64, T)>,
     ) -> Result<Vec<WindowRecords<T>>, ScanError> {
         let mut windows = self.read(period, |window| read(window, None))?;
-        let earlier = from_ms.max(self.source.view.visits_from_ms())..period.start;
-        if earlier.is_empty() {
+        let view = self.source.view;
+        let earlier = from_ms.max(view.visits_from_ms())..period.start;
+        let reaches_expired_days = from_ms < view.expired_before().0;
+        if earlier.is_empty() && !reaches_expired_days {
             return Ok(windows);
         }
         let visits = windows.iter().flat_map(WindowRecords::iter);
@@ -83,6 +87,20 @@ impl Analyzer<'_> {
             .collect();
         if !people.is_empty() {
             windows.extend(self.read_ranges(&[earlier], |window| read(window, Some(&people)))?);
+        }
+        if let Some(known) = self.source.people.as_ref().filter(|_| reaches_expired_days) {
+            let mut expired = WindowRecords::new();
+            view.for_each_history(self.source.rows, &mut |summary, history| {
+                let visitor = summary.visitor;
+                let person = known.links.person_of(visitor, history);
+                if people.contains(&person) {
+                    for (start_ms, record) in restore(history) {
+                        expired.push(person, VisitKey { start_ms, visitor }, record, 0);
+                    }
+                }
+                ControlFlow::Continue(())
+            })?;
+            windows.push(expired.finish(self));
         }
         Ok(windows)
     }

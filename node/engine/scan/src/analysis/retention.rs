@@ -3,7 +3,7 @@
 use std::{iter::repeat_n, ops::Range};
 
 use hashbrown::HashMap;
-use ringtail_analytics::block::IdSet;
+use ringtail_analytics::{VisitorHistory, block::IdSet};
 
 use super::{
     analyzer::{Analyzer, add_counts, bucket_of},
@@ -11,7 +11,7 @@ use super::{
     conversions::{Conversion, ConversionReader, RevenueTotals},
     labels::{GroupLabeler, Grouping, Labels},
     matcher::EventMatcher,
-    visit::{ALL_TIME, VisitKey},
+    visit::{ALL_TIME, VisitEvent, VisitKey},
     window::Window,
 };
 use crate::{Filter, ScanError, groups::GroupList};
@@ -103,10 +103,20 @@ impl Analyzer<'_> {
         let is_active = |visit: &CohortVisit| {
             visit.is_identified && (!query.is_by_order || !visit.purchases.is_empty())
         };
-        let windows =
-            self.read_with_history(&query.period, i64::MIN, is_active, |window, people| {
-                read_window(window, query, &labels, people)
-            })?;
+        let windows = self.read_with_history(
+            &query.period,
+            i64::MIN,
+            is_active,
+            |window, people| read_window(window, query, &labels, people),
+            |history| {
+                Vec::from_iter(restore_history(
+                    history,
+                    self.source.view.visits_from_ms(),
+                    query,
+                    &labels,
+                ))
+            },
+        )?;
         let cell_group = query
             .cell
             .as_ref()
@@ -207,6 +217,50 @@ fn read_window(
         Ok(())
     })?;
     Ok(kept.finish(window.analyzer))
+}
+
+/// Returns one record with the first visit and the purchases that have expired, and its start.
+fn restore_history(
+    history: &VisitorHistory,
+    stored_from_ms: i64,
+    query: &CohortQuery<'_>,
+    labels: &Labels<'_, String>,
+) -> Option<(i64, CohortVisit)> {
+    let first_visit = history
+        .first_visit
+        .as_ref()
+        .filter(|(start_ms, _)| *start_ms < stored_from_ms);
+    let expired = history
+        .purchases
+        .iter()
+        .filter(|(time_ms, _)| *time_ms < stored_from_ms);
+    let purchases: Box<[Conversion]> = expired
+        .map(|&(time_ms, amount)| Conversion {
+            event: VisitEvent {
+                time_ms,
+                ..VisitEvent::default()
+            },
+            amount,
+        })
+        .collect();
+    let start_ms = first_visit
+        .map(|(start_ms, _)| *start_ms)
+        .or(purchases.first().map(|it| it.event.time_ms))?;
+    let grouping = query
+        .grouping
+        .as_ref()
+        .filter(|_| query.groups_by_first_visit);
+    let group = grouping
+        .zip(first_visit)
+        .map(|(grouping, (_, source))| labels.number((grouping.label)(source.as_deref())));
+    let record = CohortVisit {
+        is_attended: first_visit.is_some(),
+        is_identified: true,
+        is_in_scope: false,
+        groups: group.into_iter().collect(),
+        purchases,
+    };
+    Some((start_ms, record))
 }
 
 impl CohortFold {

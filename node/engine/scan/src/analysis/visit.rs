@@ -37,7 +37,7 @@ pub(super) struct Visit<'v, 'w> {
 }
 
 /// An event that is not an engagement event.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct VisitEvent {
     pub(super) time_ms: i64,
     pub(super) block: u32,

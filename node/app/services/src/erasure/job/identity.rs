@@ -134,13 +134,19 @@ impl ErasureJob {
         let _permit = self.searches.acquire().await;
         let history = self.history(erasure.site, end)?;
         let state = (ExclusionFilter::new(&excluded)?, None);
-        let searched = history.search_from(future, &keys, state, |(subjects, latest), row| {
-            let is_subject =
-                |visitor| subjects.contains(visitor, row.visitor_previous, row.user_id, row.time);
-            if row.visitor.is_some_and(is_subject) {
-                *latest = Some(row.time).max(*latest);
-            }
-        });
+        let searched = history.search_in(
+            future.0..i64::MAX,
+            Some(&keys),
+            state,
+            |(subjects, latest), row| {
+                let is_subject = |visitor| {
+                    subjects.contains(visitor, row.visitor_previous, row.user_id, row.time)
+                };
+                if row.visitor.is_some_and(is_subject) {
+                    *latest = Some(row.time).max(*latest);
+                }
+            },
+        );
         Ok(searched.await?.1.filter(|latest| *latest >= future))
     }
 

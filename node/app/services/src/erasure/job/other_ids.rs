@@ -56,14 +56,18 @@ fn other_users(
     aliases.retain(|alias| !alias.is_unverified);
     let users = MergedUsers::resolve(aliases, view, rows)?.other_ids(user);
     let mut visitors = Vec::new();
-    for key in &users {
-        let links = view.user_links(*key, rows)?.into_iter();
-        let of_visitors = links.filter(|link| link.as_alias(*key).is_none());
-        visitors.extend(
-            of_visitors
-                .max_by_key(|link| link.last_ms)
-                .map(|link| link.visitor),
-        );
+    if !users.is_empty() {
+        view.for_each_user(rows, &mut |key, links| {
+            if users.contains(&key) {
+                let of_visitors = links.iter().filter(|link| link.as_alias(key).is_none());
+                visitors.extend(
+                    of_visitors
+                        .max_by_key(|link| link.last_ms)
+                        .map(|link| link.visitor),
+                );
+            }
+            ControlFlow::Continue(())
+        })?;
     }
     Ok((users, visitors))
 }

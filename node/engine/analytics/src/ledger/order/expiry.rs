@@ -33,6 +33,11 @@ pub(crate) struct KeptRefunds {
     discarded: Vec<u64>,
 }
 
+/// Returns the id under which a rebuilt generation stores the refunds that an expired order stated as a total.
+pub(crate) fn expired_id(key: u64) -> String {
+    format!("expired-{key:x}")
+}
+
 impl Order {
     fn begins_before(&self, time_ms: i64) -> bool {
         self.first_ms().is_some_and(|first_ms| first_ms < time_ms)
@@ -134,7 +139,7 @@ impl Ledger {
         if kept.from_totals.is_empty() {
             return Ok(());
         }
-        let id = format!("expired-{:x}", kept.key);
+        let id = expired_id(kept.key);
         self.change_order(key_of(id.as_bytes()), rows, |order| {
             *order = Order {
                 record: Some(OrderRecord {

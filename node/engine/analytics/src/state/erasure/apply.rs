@@ -5,14 +5,14 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_proto::{HourStart, RowReader, SiteRow};
+use ringtail_proto::{HourStart, RowReader, SiteRow, UnixMillis, VisitorId};
 
 use super::{
     merged,
     step::{Completion, ErasureStep, MinuteChange, RunOutline},
 };
 use crate::{
-    SiteState, StateError,
+    ExclusionFilter, SiteState, StateError,
     cell::remove_rollups_covering,
     dedup::{Dedup, ImportedLines},
     rows::minute::{Minute, Minutes},
@@ -202,6 +202,13 @@ impl SiteState {
         let erasures = Arc::make_mut(&mut self.erasures);
         let pending = std::mem::take(&mut erasures.pending);
         erasures.completed = merged(&erasures.completed, &pending);
+        // The planner has compiled the same exclusions, so they are within the limit.
+        if let Ok(erased) = ExclusionFilter::new(&pending) {
+            self.ledger_mut().remove_summaries(rows, |it| {
+                let time = UnixMillis(it.needed_until_ms);
+                erased.contains(VisitorId(it.visitor), None, it.user_id.as_deref(), time)
+            })?;
+        }
         Ok(())
     }
 

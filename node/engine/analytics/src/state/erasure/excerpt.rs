@@ -127,6 +127,7 @@ impl Excerpt {
                 let selected = RewrittenEvents::filter(batch, events, |position, event| {
                     // The original of a duplicate may be outside the excerpt.
                     codes.get(position) != Some(&Verdict::Duplicate.code())
+                        && !EventFlags(event.flags).is_summary()
                         && self.contains(event, leader_time)
                 });
                 self.apply_events(index, leader_time, batch, selected.events())

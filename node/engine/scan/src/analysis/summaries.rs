@@ -1,0 +1,327 @@
+//! The summaries of visits that are about to expire. Only the people who are active on a kept day get one.
+
+use std::{
+    collections::BTreeMap,
+    ops::{ControlFlow, Range},
+};
+
+use ringtail_analytics::{
+    DAY_MS, Dimension, ExpiredPurchase, ExpiredVisit, REMAINDER, Summary, SummaryContent,
+    VisitorHistory,
+    block::{CAMPAIGN_DIMENSIONS, IdMap, IdSet, VisitorLink, campaign_field, campaign_text},
+};
+
+use super::{
+    analyzer::Analyzer,
+    attribution::campaign_clicks,
+    conversions::ConversionReader,
+    visit::{ALL_TIME, Visit},
+    window::Window,
+};
+use crate::{Field, Filter, ScanError, UserLinks, field::Attribute};
+
+/// How long after their expiry visits remain touches for attribution.
+const TOUCH_MS_MAX: i64 = 90 * DAY_MS;
+/// The maximum size of the touches in one summary. The earliest ones are dropped.
+const TOUCH_BYTES_MAX: usize = 128 << 10;
+/// The approximate size of a touch without its campaign.
+const TOUCH_BYTES: usize = 100;
+/// The maximum number of purchases in one summary.
+const PURCHASES_MAX: usize = 1_000;
+
+/// A visitor id and the key of one of its users.
+type HistoryKey = (u64, Option<u64>);
+/// The time of each person's last activity.
+type LastActivity = IdMap<u64, i64>;
+
+/// The parts of an expiring visit that a summary keeps.
+struct ExpiringVisit {
+    key: HistoryKey,
+    touches: ExpiredVisit,
+    is_attended: bool,
+    /// Visits are numbered by their runs, and a run of more than a day has several visits.
+    begins_run: bool,
+    purchases: Vec<ExpiredPurchase>,
+}
+
+impl Analyzer<'_> {
+    /// Returns the summaries that must be stored before the visits that end before a time expire. New ones lack their user ids.
+    pub fn summarize_visits(
+        &self,
+        links: &UserLinks,
+        before_ms: i64,
+    ) -> Result<Vec<Summary>, ScanError> {
+        let (view, rows) = (self.source.view, self.source.rows);
+        let (mut stored, mut histories) = (BTreeMap::new(), BTreeMap::new());
+        view.for_each_history(rows, &mut |summary, history| {
+            stored.insert((summary.visitor, history.user), summary.clone());
+            histories.insert((summary.visitor, history.user), history.clone());
+            ControlFlow::Continue(())
+        })?;
+        let mut active = self.add_expiring_links(&mut histories, links, before_ms)?;
+        let people = histories
+            .iter()
+            .map(|((visitor, _), history)| links.person_of(*visitor, history));
+        self.add_kept_activity(&mut active, people.collect(), before_ms)?;
+
+        let read = self.read_ranges(std::slice::from_ref(&(i64::MIN..before_ms)), |window| {
+            read_expiring(window, &active, before_ms)
+        })?;
+        add_visits(&mut histories, read.into_iter().flatten().collect());
+        let with_visits = histories.iter().filter(|(_, history)| history.visits > 0);
+        let with_visits: IdSet<u64> = with_visits
+            .map(|((visitor, _), history)| links.person_of(*visitor, history))
+            .collect();
+
+        let summaries = histories
+            .into_iter()
+            .filter_map(|(key @ (visitor, _), mut history)| {
+                let (person, known) = (links.person_of(visitor, &history), stored.remove(&key));
+                let needed_until_ms = *active.get(&person)?;
+                trim(&mut history, with_visits.contains(&person), before_ms);
+                let is_current = known.as_ref().is_some_and(|it| {
+                    it.needed_until_ms >= before_ms && it.history() == Some(&history)
+                });
+                (!is_current).then(|| Summary {
+                    visitor,
+                    user_id: known.and_then(|known| known.user_id),
+                    needed_until_ms,
+                    content: SummaryContent::Visitor(history),
+                })
+            });
+        Ok(summaries.collect())
+    }
+
+    /// Adds the links and sightings that expire, and returns the last activity of the users with a link that is kept.
+    fn add_expiring_links(
+        &self,
+        histories: &mut BTreeMap<HistoryKey, VisitorHistory>,
+        links: &UserLinks,
+        before_ms: i64,
+    ) -> Result<LastActivity, ScanError> {
+        let (view, rows) = (self.source.view, self.source.rows);
+        let (mut active, mut earlier) = (LastActivity::default(), Vec::<(u64, VisitorLink)>::new());
+        view.for_each_user(rows, &mut |user, own_links| {
+            for link in own_links {
+                if link.last_ms >= before_ms {
+                    record_activity(&mut active, links.merged.current(user), link.last_ms);
+                }
+                if link.last_ms < before_ms
+                    || link.first_ms < before_ms && links.is_shared(link.visitor)
+                {
+                    earlier.push((user, *link));
+                }
+            }
+            ControlFlow::Continue(())
+        })?;
+        // A link can be both in the user's row and in a summary, and the later version must win.
+        earlier.sort_unstable_by_key(|(_, link)| link.last_ms);
+        for (user, link) in earlier {
+            let history = history_mut(histories, (link.visitor, Some(user)));
+            if link.last_ms < before_ms {
+                history.link = Some(link);
+            }
+            if links.is_shared(link.visitor) {
+                let mut sightings = view.sightings(link.visitor, rows)?.into_iter();
+                history.sighting = sightings.rfind(|it| it.user == user && it.last_ms < before_ms);
+            }
+        }
+        Ok(active)
+    }
+
+    /// Records the last kept visit of `people`, and of the people whose visits expire.
+    fn add_kept_activity(
+        &self,
+        active: &mut LastActivity,
+        mut people: IdSet<u64>,
+        before_ms: i64,
+    ) -> Result<(), ScanError> {
+        let expiring = self.last_activity(i64::MIN..before_ms, &[Field::Revenue], |visit| {
+            visit.is_identified()
+        })?;
+        people.extend(expiring.into_keys());
+        // A daily hash does not return, except in a visit that continues after midnight.
+        let end_ms = if people.is_empty() {
+            before_ms + 1
+        } else {
+            i64::MAX
+        };
+        let is_needed = |visit: &Visit<'_, '_>| {
+            visit.key.start_ms < before_ms || people.contains(&visit.person())
+        };
+        for (person, time_ms) in self.last_activity(before_ms..end_ms, &[], is_needed)? {
+            record_activity(active, person, time_ms);
+        }
+        Ok(())
+    }
+
+    /// Returns the end of each person's last selected visit in a period. `is_selected` may read the columns of `fields`.
+    fn last_activity(
+        &self,
+        period: Range<i64>,
+        fields: &[Field],
+        is_selected: impl Fn(&Visit<'_, '_>) -> bool + Sync,
+    ) -> Result<LastActivity, ScanError> {
+        let windows = self.read_ranges(&[period], |window| {
+            let mut found = LastActivity::default();
+            window.require_fields(fields);
+            window.for_each_visit(|visit| {
+                if is_selected(visit) {
+                    record_activity(&mut found, visit.person(), visit.end_ms());
+                }
+                Ok(())
+            })?;
+            self.track_memory(found.capacity() * size_of::<(u64, i64)>());
+            Ok(found)
+        })?;
+        let mut all = LastActivity::default();
+        for (person, time_ms) in windows.into_iter().flatten() {
+            record_activity(&mut all, person, time_ms);
+        }
+        Ok(all)
+    }
+}
+
+fn record_activity(active: &mut LastActivity, person: u64, time_ms: i64) {
+    let last_ms = active.entry(person).or_insert(time_ms);
+    *last_ms = time_ms.max(*last_ms);
+}
+
+fn history_mut(
+    histories: &mut BTreeMap<HistoryKey, VisitorHistory>,
+    key @ (_, user): HistoryKey,
+) -> &mut VisitorHistory {
+    histories.entry(key).or_insert_with(|| VisitorHistory {
+        user,
+        ..VisitorHistory::default()
+    })
+}
+
+fn read_expiring(
+    window: &mut Window<'_>,
+    active: &LastActivity,
+    before_ms: i64,
+) -> Result<Vec<ExpiringVisit>, ScanError> {
+    let mut reader = ConversionReader::new(window, &Filter::purchases());
+    let (mut found, mut events) = (Vec::new(), Vec::new());
+    window.for_each_visit(|visit| {
+        let Some(first) = visit
+            .segments
+            .first()
+            .filter(|_| visit.end_ms() < before_ms)
+        else {
+            return Ok(());
+        };
+        let (visitor, own_person) = (first.segment.owner(), visit.person());
+        let mut by_buyer = BTreeMap::from([(own_person, Vec::new())]);
+        for purchase in reader.read(visit, &ALL_TIME)? {
+            let purchases = by_buyer.entry(reader.buyer(visit, &purchase)?).or_default();
+            purchases.push((purchase.event.time_ms, purchase.amount));
+        }
+        for (person, purchases) in by_buyer
+            .into_iter()
+            .filter(|(person, _)| active.contains_key(person))
+        {
+            let clicks = campaign_clicks(visit, &mut events)?.into_iter();
+            found.push(ExpiringVisit {
+                key: (visitor, (person != visitor).then_some(person)),
+                touches: ExpiredVisit {
+                    start_ms: visit.key.start_ms,
+                    end_ms: visit.end_ms(),
+                    campaign: own_campaign(visit),
+                    clicks: clicks
+                        .map(|(time_ms, campaign)| (time_ms, campaign.to_owned()))
+                        .collect(),
+                },
+                is_attended: visit.attributes.is_attended,
+                begins_run: person == own_person
+                    && first.time_ms(first.segment.first) == first.segment.run.0,
+                purchases,
+            });
+        }
+        Ok(())
+    })?;
+    window.analyzer.track_memory(
+        found
+            .iter()
+            .map(|it| size_of_val(it) + touch_bytes(&it.touches))
+            .sum(),
+    );
+    Ok(found)
+}
+
+fn own_campaign(visit: &Visit<'_, '_>) -> Option<String> {
+    let own = visit.attributes.attribute(Attribute::Acquisition);
+    let values = own.values(visit.blocks()).filter(|_| own.id != REMAINDER)?;
+    let fields = CAMPAIGN_DIMENSIONS.map(|dimension| values.value(dimension, own.id));
+    Some(campaign_text(
+        fields.each_ref().map(|field| field.as_bytes()),
+    ))
+}
+
+/// Adds the visits that no history has yet. An interrupted expiry may have summarized some of them.
+fn add_visits(
+    histories: &mut BTreeMap<HistoryKey, VisitorHistory>,
+    mut visits: Vec<ExpiringVisit>,
+) {
+    visits.retain(|visit| {
+        // The visitor may have logged in since then.
+        let known = [visit.key, (visit.key.0, None)].map(|key| histories.get(&key)?.period);
+        known
+            .iter()
+            .flatten()
+            .all(|(_, last_ms)| *last_ms < visit.touches.end_ms)
+    });
+    visits.sort_unstable_by_key(|visit| visit.touches.start_ms);
+    for ExpiringVisit {
+        key,
+        touches,
+        is_attended,
+        begins_run,
+        purchases,
+    } in visits
+    {
+        let history = history_mut(histories, key);
+        let (_, last_ms) = history
+            .period
+            .get_or_insert((touches.start_ms, touches.end_ms));
+        *last_ms = touches.end_ms.max(*last_ms);
+        history.purchases.extend(purchases);
+        if is_attended {
+            history.visits = history.visits.saturating_add(begins_run.into());
+            history.first_visit.get_or_insert_with(|| {
+                let source = touches
+                    .campaign
+                    .as_deref()
+                    .and_then(|it| campaign_field(it, Dimension::Source));
+                (touches.start_ms, source.map(str::to_owned))
+            });
+            history.recent_visits.push(touches);
+        }
+    }
+}
+
+/// Drops the parts of a history that no report about the kept days reads.
+fn trim(history: &mut VisitorHistory, has_visited: bool, before_ms: i64) {
+    history.purchases.sort_unstable();
+    history
+        .purchases
+        .truncate(if has_visited { 1 } else { PURCHASES_MAX });
+    if let Some((_, amount)) = history.purchases.first_mut().filter(|_| has_visited) {
+        *amount = None;
+    }
+    let mut bytes: usize = history.recent_visits.iter().map(touch_bytes).sum();
+    history.recent_visits.retain(|visit| {
+        let is_kept = bytes <= TOUCH_BYTES_MAX && visit.start_ms >= before_ms - TOUCH_MS_MAX;
+        bytes -= touch_bytes(visit);
+        is_kept
+    });
+}
+
+fn touch_bytes(visit: &ExpiredVisit) -> usize {
+    let clicks = visit
+        .clicks
+        .iter()
+        .map(|(_, campaign)| TOUCH_BYTES + campaign.len());
+    TOUCH_BYTES + visit.campaign.as_ref().map_or(0, String::len) + clicks.sum::<usize>()
+}
