@@ -57,6 +57,8 @@ pub struct FileEvent<'a> {
     pub presence: Option<Presence>,
     /// Set for an event of Ringtail's export, whose page and referrer are already in their stored form.
     pub exported: Option<ExportedFields<'a>>,
+    /// The event before its placeholder ids were corrected. The event id comes from it, so that it matches earlier imports.
+    pub uncorrected: Option<Box<Self>>,
 }
 
 /// The results of enrichment that only Ringtail's export has.

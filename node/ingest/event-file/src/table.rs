@@ -7,13 +7,14 @@ mod event;
 mod field;
 mod header_currency;
 mod orders;
+mod placeholders;
 mod refunds;
 mod statement;
 mod status;
 
 use std::cell::Cell;
 
-use ringtail_proto::CurrencyCode;
+use ringtail_proto::{CurrencyCode, is_placeholder_id};
 use ringtail_table::{Header, Notation, Row, Rows, Table, TableError, preview};
 use serde::{Deserialize, Serialize};
 
@@ -234,9 +235,15 @@ impl TableChunk {
         let mut statements = cursor
             .edition
             .map(|edition| StatementWriter::new(edition, cursor.amount_scope));
+        let mut order_ids = placeholders::DerivedOrderIds::default();
         for group in &groups {
-            if let Err(error) = group.read(cursor.amount_scope, &refunds, statements.as_mut(), sink)
-            {
+            if let Err(error) = group.read(
+                cursor.amount_scope,
+                &refunds,
+                &mut order_ids,
+                statements.as_mut(),
+                sink,
+            ) {
                 sink(error.line, FileRecord::Invalid(error.cause));
             }
         }
@@ -271,9 +278,13 @@ impl TableChunk {
                 .map_or("", |row| self.columns.cell(row, field))
         };
         let changes = |row: usize, field| cell(row, field) != cell(row - 1, field);
+        let lacks_order = |row: usize| {
+            let id = cell(row, Field::OrderId);
+            id.is_empty() || is_placeholder_id(id.as_bytes()) && !cell(row, Field::Time).is_empty()
+        };
         let mut borders = (1..self.rows.len())
             .rev()
-            .filter(|row| changes(*row, Field::OrderId) || cell(*row, Field::OrderId).is_empty());
+            .filter(|row| changes(*row, Field::OrderId) || lacks_order(*row));
         let last = borders.clone().next();
         borders
             .find(|row| changes(*row, Field::Time) || changes(*row, Field::TimeOfDay))

@@ -1,4 +1,5 @@
 mod orders;
+mod placeholders;
 mod statements;
 
 use jiff::{Timestamp, tz::TimeZone};

@@ -3,7 +3,7 @@
 use std::{borrow::Cow, mem::take};
 
 use ringtail_fields::PROPERTIES_MAX;
-use ringtail_proto::CurrencyCode;
+use ringtail_proto::{CurrencyCode, is_placeholder_id};
 
 use super::{
     ga4_row::{CampaignFields, Device, Ga4Row, Parameter},
@@ -75,7 +75,10 @@ pub(super) fn read_line<'a>(
     event.extras.search_term = take(&mut parameters.search_term).known().into();
     add_sale(&mut event, row, parameters, options)?;
     // Without consent, GA4 records events without any id. They would all count as one visitor.
-    if event.visitor.is_empty() && event.user_id.is_empty() && event.extras.order_id.is_empty() {
+    if is_placeholder_id(event.visitor.as_bytes())
+        && is_placeholder_id(event.user_id.as_bytes())
+        && event.extras.order_id.is_empty()
+    {
         Ok(FileRecord::Skipped("no_visitor"))
     } else {
         Ok(FileRecord::Event(event))

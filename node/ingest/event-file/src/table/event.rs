@@ -68,16 +68,31 @@ impl<'a> Cells<'a> {
         Ok(event)
     }
 
+    /// Returns true if the row is a page view, provided that it has no order.
+    pub(super) fn is_page_view(&self) -> bool {
+        self.is_any(
+            Field::Name,
+            &["pageview", "page_view", "page view", "$pageview"],
+        ) || self.get(Field::Name).is_empty() && !self.get(Field::Url).is_empty()
+    }
+
     pub(super) fn event_name(&self) -> Cow<'a, str> {
         let (schema, name) = (self.columns.schema, self.text(Field::Name));
         let is_named = |names: &[&str]| self.is_any(Field::Name, names);
         if schema == TableSchema::Export {
             return name;
         }
-        if self.get(Field::OrderId).is_empty() {
-            let is_view = is_named(&["pageview", "page_view", "page view", "$pageview"])
-                || name.is_empty() && !self.get(Field::Url).is_empty();
-            return if is_view { "pageview".into() } else { name };
+        // Among events, a placeholder alone does not make a row a purchase.
+        let is_plain = schema == TableSchema::Events
+            && name.is_empty()
+            && self.has_placeholder_order()
+            && self.get(Field::Total).is_empty();
+        if is_plain || self.get(Field::OrderId).is_empty() {
+            return if self.is_page_view() {
+                "pageview".into()
+            } else {
+                name
+            };
         }
         let is_negative = |number: Result<Option<i64>, _>| {
             number.is_ok_and(|it| it.is_some_and(i64::is_negative))

@@ -10,6 +10,7 @@ use super::{
     cells::Cells,
     columns::TableSchema,
     field::Field,
+    placeholders::DerivedOrderIds,
     refunds::RefundReader,
     statement::StatementWriter,
 };
@@ -60,6 +61,7 @@ impl<'a> RowGroup<'a> {
         &self,
         file_scope: Option<AmountScope>,
         refunds: &RefundReader<'a>,
+        order_ids: &mut DerivedOrderIds,
         statements: Option<&mut StatementWriter>,
         sink: &mut RecordSink<'_>,
     ) -> Result<(), TableError> {
@@ -70,6 +72,18 @@ impl<'a> RowGroup<'a> {
         }
         if let Some(row) = self.others.iter().find(|row| self.has_other_status(row)) {
             return Err(row.invalid(Field::Status, "contradicts the order's first row"));
+        }
+        let record = |event: FileEvent<'a>| FileRecord::Event(first.correct_placeholders(event));
+        let mut own_id = None;
+        if event.name == "purchase" && first.has_placeholder_order() {
+            event.extras.order_id = order_ids.derive(first, &event);
+            // An earlier import may have stored the sale under the placeholder, and then only its event id matches.
+            own_id = Some(event.id.clone()).filter(|id| !id.is_empty());
+            let problem = "does not identify an order, so the sale is an order of its own";
+            sink(
+                line,
+                FileRecord::Warning(first.invalid(Field::OrderId, problem).cause),
+            );
         }
         let has_order = !event.extras.order_id.is_empty();
         if has_order
@@ -83,7 +97,7 @@ impl<'a> RowGroup<'a> {
                 .map(|it| it.cancellation(self, event));
             sink(
                 line,
-                cancellation.map_or(FileRecord::Skipped("cancelled_order"), FileRecord::Event),
+                cancellation.map_or(FileRecord::Skipped("cancelled_order"), record),
             );
             return Ok(());
         }
@@ -110,7 +124,7 @@ impl<'a> RowGroup<'a> {
             );
         }
         if event.name != "purchase" || !has_order {
-            sink(line, FileRecord::Event(event));
+            sink(line, record(event));
         } else {
             // Without an edition, this id makes a later copy of the order a duplicate.
             if event.id.is_empty() {
@@ -120,14 +134,20 @@ impl<'a> RowGroup<'a> {
             if let Some(statements) = statements {
                 statements.order(self, &mut event, &mut refund)?;
             }
+            if let Some(id) = own_id {
+                event.id = id;
+            }
             for event in [event].into_iter().chain(refund) {
-                sink(line, FileRecord::Event(event));
+                sink(line, record(event));
             }
         }
         Ok(())
     }
 
     fn is_continued_by(&self, row: &Cells<'_>) -> bool {
+        if row.has_placeholder_order() && !row.is_item_of(&self.first) {
+            return false;
+        }
         let agrees = |field| {
             let (one, other) = (self.first.get(field), row.get(field));
             one == other || one.is_empty() || other.is_empty()

@@ -29,7 +29,8 @@ impl<'a> RefundReader<'a> {
             .filter(|row| !row.get(Field::OrderId).is_empty());
         let refunds = rows
             .clone()
-            .filter(|row| row.event_name() == "refund" && !row.is_cancelled());
+            .filter(|row| row.event_name() == "refund" && !row.is_cancelled())
+            .filter(|row| !row.has_placeholder_order());
         let is_amount = |cell: &str| !matches!(cell, "0" | "1") && cell.contains(char::is_numeric);
         Self {
             itemized: refunds.map(|row| row.get(Field::OrderId)).collect(),

@@ -38,7 +38,7 @@ fn amount_scope_is_decided_per_file() {
 
 #[test]
 fn amount_scope_is_found_in_a_later_chunk() {
-    let rows = String::from_iter((0..20).map(|row| format!("{},2024-03-02,A,10\n", row / 2)));
+    let rows = String::from_iter((2..22).map(|row| format!("{},2024-03-02,A,10\n", row / 2)));
     for end in ["", "x,2024-03-02,A,1\nx,2024-03-02,B,2\n"] {
         let file = format!("order,date,product,amount\n{rows}{end}");
         let expected = read_in_chunks(file.as_bytes(), usize::MAX);

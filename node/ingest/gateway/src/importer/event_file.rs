@@ -140,11 +140,14 @@ impl RecordEnricher<'_> {
                 )
             }
             FileRecord::Event(stated) => {
-                let mut event = self.enrich(
-                    line,
-                    hits::from_event(&stated, site.domain())?,
-                    stated.sequence,
-                )?;
+                let mut hit = hits::from_event(&stated, site.domain())?;
+                if let Some(uncorrected) = &stated.uncorrected {
+                    let uncorrected = hits::from_event(uncorrected, site.domain())?;
+                    hit.id = uncorrected
+                        .id
+                        .or_else(|| Some(self.ids.next(&uncorrected, stated.sequence)));
+                }
+                let mut event = self.enrich(line, hit, stated.sequence)?;
                 self.stated.apply(&stated, &mut event)?;
                 let mut excluded = site.config().excluded_countries.iter();
                 if excluded.any(|code| code == event.geo.country.as_str()) {
