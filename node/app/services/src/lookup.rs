@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ringtail_api_model::{EventDocument, EventVisitDocument, LoggedEventDocument};
-use ringtail_gateway::{Gateway, parse_event_id};
+use ringtail_gateway::{Gateway, keyless_event_id, parse_event_id};
 use ringtail_history::HistoryError;
 use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::Scope;
@@ -54,8 +54,10 @@ impl EventLookupService {
         }
         // The ID 0 means that none was sent, so it matches no event.
         let id = parse_event_id(id, name.unwrap_or_default()).unwrap_or(EventId(0));
-        // The gateway inverts the IDs of events without a key that must not hide one with a key.
-        for id in [id, EventId(!id.0)] {
+        // The gateway changes the IDs of events without a key that must not hide one with a key.
+        let mut stored_ids = vec![id, keyless_event_id(id), EventId(!id.0)];
+        stored_ids.dedup();
+        for id in stored_ids {
             let found = match self.find_local(site, id).await {
                 Err(error) if error.allows_failover() => self.find_remote(site, id).await,
                 found => found,

@@ -14,7 +14,7 @@ use crate::{
     agents::{Agent, Agents},
     counters::Counters,
     countries::Countries,
-    event_ids::EventIds,
+    event_ids::{EventIds, keyless_event_id},
     ignored_events::IgnoredEventLog,
     page::Page,
     recent_drops::RecentDrops,
@@ -279,8 +279,9 @@ impl<'w> StepContext<'w, '_> {
         let mut id = hit.id.unwrap_or_else(|| self.enricher.ids.next());
         // A browser and a server may both use the order number as the event id. An order needs both copies, and so does a
         // site that takes revenue only from the server's.
-        if !hit.is_trusted && (needs_key || hit.extras.is_some() && hit.role() == EventRole::Order)
-        {
+        if !hit.is_trusted && needs_key {
+            id = keyless_event_id(id);
+        } else if !hit.is_trusted && hit.extras.is_some() && hit.role() == EventRole::Order {
             id.0 = !id.0;
         }
         Ok(Event {

@@ -74,6 +74,18 @@ pub(crate) fn content_id(content: &[u8]) -> EventId {
     as_uuid(xxh3_128_with_seed(content, 0), 8)
 }
 
+/// Returns the stored id of an event without a key on a site that accepts sales only with one. It never has the variant
+/// of a standard UUID, so it differs from every such UUID and from every id that is derived from text.
+#[must_use]
+pub fn keyless_event_id(id: EventId) -> EventId {
+    let is_complement_standard = (!id.0 >> 62) & 0x3 == 0x2;
+    if is_complement_standard {
+        EventId(!content_id(&id.0.to_le_bytes()).0)
+    } else {
+        EventId(!id.0)
+    }
+}
+
 /// Returns the id unless it is zero, which means that none was sent.
 pub(crate) fn non_zero_id(id: EventId) -> Option<EventId> {
     (id.0 != 0).then_some(id)
@@ -89,6 +101,15 @@ mod tests {
     use std::collections::HashSet;
 
     use super::*;
+
+    #[test]
+    fn the_complement_of_a_keyed_id_does_not_become_that_id() {
+        let keyed = parse_event_id("1002", "renewal").unwrap();
+        let complement = EventId(!keyed.0);
+        assert_eq!(keyless_event_id(keyed), complement);
+        assert_eq!((keyless_event_id(complement).0 >> 62) & 0x3, 0x1);
+        assert_ne!(keyless_event_id(complement), keyed);
+    }
 
     #[test]
     fn ids_are_distinct_version_4_uuids() {

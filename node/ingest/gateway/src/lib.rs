@@ -71,7 +71,7 @@ pub use dialects::collector_messages::LimitedMessages;
 pub use dialects::pixel::PIXEL;
 pub use dialects::{collect_paths, configure, vendor_paths};
 pub use error::CollectError;
-pub use event_ids::parse_event_id;
+pub use event_ids::{keyless_event_id, parse_event_id};
 pub use gateway::Gateway;
 pub use hit::{Hit, PrivacySignals};
 pub use http::allow_requested_headers;

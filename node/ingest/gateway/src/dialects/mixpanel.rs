@@ -190,9 +190,7 @@ fn read<'a>(json: Value<'a>, batch_defaults: &SdkEvent<'a>, emit: Emit<'_>) {
             _ => event.add_property(key, value),
         }
     }
-    if properties.get("mp_lib").raw() == "web" {
-        event.forget_campaign();
-    }
+    event.set_library(properties.get("mp_lib").raw());
     identify(&mut event, distinct_id);
     event.kind = match name.raw() {
         "$mp_web_page_view" | "mp_page_view" => EventKind::PageView,

@@ -217,7 +217,7 @@ fn read_properties<'a>(
     event: &mut SdkEvent<'a>,
 ) -> Context<'a> {
     let mut context = Context::default();
-    let (mut flags, mut is_server, mut is_browser) = (Vec::new(), false, false);
+    let (mut flags, mut is_server, mut library) = (Vec::new(), false, "");
     let percent = |value: Value<'_>| value.number().map(|share| share * 100.0);
     for (key, value) in properties.members().filter(|(_, value)| value.is_present()) {
         let Some(own) = key.strip_prefix('$') else {
@@ -234,7 +234,7 @@ fn read_properties<'a>(
             "pathname" => event.url = event.url.or(value),
             "referrer" => event.referrer = value.unless("$direct"),
             "screen_name" => event.screen_name = value,
-            "lib" => is_browser = value.raw() == "web",
+            "lib" => library = value.raw(),
             "device_id" => context.device_id = value,
             "insert_id" => event.id = event.id.or(value),
             "ip" => event.ip = value,
@@ -268,9 +268,7 @@ fn read_properties<'a>(
             _ => {}
         }
     }
-    if is_browser {
-        event.forget_campaign();
-    }
+    event.set_library(library);
     if is_server {
         event.is_from_device = Some(false);
     }

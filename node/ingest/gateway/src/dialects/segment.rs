@@ -152,7 +152,13 @@ fn read<'a>(
 
 /// Returns the change that `Order Updated` makes to its order. The call itself remains an event.
 fn order_update<'a>(event: &SdkEvent<'a>) -> Option<SdkEvent<'a>> {
-    let is_update = matches!(event.kind, EventKind::Action(name) if name.raw() == "Order Updated");
+    let (EventKind::Action(name) | EventKind::Passive(name)) = event.kind else {
+        return None;
+    };
+    let letters = name.raw().bytes().filter(|byte| !b" _-".contains(byte));
+    let is_update = letters
+        .map(|byte| byte.to_ascii_lowercase())
+        .eq(*b"orderupdated");
     (is_update && event.order_id_property().is_some()).then(|| SdkEvent {
         kind: EventKind::Action(EventRole::UPDATE_NAME.into()),
         ..event.clone()

@@ -71,6 +71,8 @@ pub(crate) struct SdkEvent<'a> {
     pub(crate) campaign: [Value<'a>; 5],
     /// The time at which the SDK first saw the campaign, if it remembers campaigns.
     pub(crate) campaign_time: Value<'a>,
+    /// True if the SDK repeats a campaign on later events without stating its time.
+    pub(crate) remembers_campaign: bool,
     /// The link of the event. Its campaign applies if it opened an app.
     pub(crate) link: Value<'a>,
     /// The screen of an app on which the event happened. It applies if there is no URL.
@@ -139,11 +141,23 @@ impl<'a> SdkEvent<'a> {
         }
     }
 
-    /// Discards the campaign of a browser's SDK, which repeats the last one on all later pages. That of a click is in the URL.
-    pub(crate) fn forget_campaign(&mut self) {
-        if self.url.raw().contains("://") {
-            self.campaign = Default::default();
-        }
+    /// Takes the name of Mixpanel's or PostHog's library, after the URL. In browsers and apps, these libraries persist
+    /// properties and repeat them on all later events. The campaign of a click is in the URL or the link.
+    pub(crate) fn set_library(&mut self, name: &str) {
+        self.remembers_campaign = match name.trim_start_matches("posthog-") {
+            "web" => self.url.raw().contains("://"),
+            "android" | "flutter" | "ios" | "iphone" | "react-native" | "swift" | "unity" => true,
+            _ => false,
+        };
+    }
+
+    /// Returns true if the event follows a click whose campaign only its properties can state.
+    pub(super) fn reports_click(&self) -> bool {
+        let (EventKind::Action(name) | EventKind::Passive(name)) = self.kind else {
+            return false;
+        };
+        name.raw() == "Application Installed"
+            || name.raw() == "Deep Link Opened" && !self.link.is_present()
     }
 
     /// Returns the name of the screen that stands for the page.

@@ -42,16 +42,11 @@ impl<'a> SdkSender<'a> {
         mut event: SdkEvent<'a>,
         ids: &mut DerivedIds,
     ) -> Result<Option<Hit<'a>>, EventError> {
-        if let Ok(Some(seen)) = time::parse(event.campaign_time) {
-            let time = time::parse(event.time)
-                .ok()
-                .flatten()
-                .unwrap_or(self.receipt);
-            if time.0.saturating_sub(seen.0) > CAMPAIGN_AGE_MS_MAX {
-                event.campaign = Default::default();
-            }
-        }
         let mut hit = Hit::new(self.site.domain(), self.url(&event));
+        let url_without_campaign = self.has_remembered_campaign(&event).then(|| {
+            event.campaign = Default::default();
+            self.url(&event)
+        });
         hit.has_page = event.url.is_present() || event.app_screen().is_some();
         hit.referrer = event.referrer.text();
         self.attribute(&event, &mut hit);
@@ -117,8 +112,29 @@ impl<'a> SdkSender<'a> {
         // GA4's senders do not retry, so equal partial refunds are separate refunds.
         let may_be_retry = self.vendor != Vendor::Ga4 && hit.role() == EventRole::Refund;
         let time = time.or(may_be_retry.then_some(UnixMillis(0)));
-        hit.id = sent_id.flatten().or_else(|| ids.derive(&hit, time));
+        hit.id = sent_id
+            .flatten()
+            .or_else(|| ids.derive(&hit, time, self.site.lacks_order_records));
+        // The id depends on the URL with the campaign, so that it matches the id that an older node gave the event.
+        if let Some(url) = url_without_campaign {
+            hit.url = url;
+        }
         Ok(Some(hit))
+    }
+
+    /// Returns true if the event has a campaign that its SDK repeats from an earlier click.
+    fn has_remembered_campaign(&self, event: &SdkEvent<'a>) -> bool {
+        if !event.campaign.iter().any(|value| value.is_present()) {
+            return false;
+        }
+        if let Ok(Some(seen)) = time::parse(event.campaign_time) {
+            let time = time::parse(event.time)
+                .ok()
+                .flatten()
+                .unwrap_or(self.receipt);
+            return time.0.saturating_sub(seen.0) > CAMPAIGN_AGE_MS_MAX;
+        }
+        event.remembers_campaign && !event.reports_click()
     }
 
     /// Sets the fields that describe the person. A public id suffices to state them.

@@ -40,7 +40,12 @@ impl DerivedIds {
 
     /// Returns an id for an event without one. Returns `None` if it has neither an order nor a time, because a retry
     /// is then indistinguishable from an equal event.
-    pub(super) fn derive(&mut self, hit: &Hit<'_>, time: Option<UnixMillis>) -> Option<EventId> {
+    pub(super) fn derive(
+        &mut self,
+        hit: &Hit<'_>,
+        time: Option<UnixMillis>,
+        lacks_order_records: bool,
+    ) -> Option<EventId> {
         self.buffer.clear();
         let is_line = hit
             .extras
@@ -51,7 +56,15 @@ impl DerivedIds {
             && !is_placeholder_id(hit.order_id()?.as_bytes())
             && !(is_line && time.is_some())
         {
-            // A reload repeats an order at another time. A copy with other content is a new version.
+            if lacks_order_records {
+                // The retry may reach an older node, which derives this id.
+                return parse_event_id(hit.order_id()?, &hit.name);
+            }
+            // A copy with other content is a new version. A server can also restore earlier content at a later time,
+            // whereas a browser's later copy is a reload.
+            let version_time = time.filter(|_| hit.is_trusted || hit.has_server_agent);
+            // Lines add up, so a copy of a line must remain a duplicate.
+            let person = (!is_line).then(|| (hit.client_id(), hit.user()));
             let extras = hit.extras.as_ref()?;
             let content = (
                 &hit.name,
@@ -59,6 +72,8 @@ impl DerivedIds {
                 hit.revenue,
                 &extras.items,
                 &extras.order,
+                version_time.map(|time| time.0),
+                person,
             );
             return Some(content_id(&serde_json::to_vec(&content).ok()?));
         }

@@ -68,3 +68,23 @@ async fn a_consent_update_repeats_the_first_page_view_under_its_id() {
     assert_eq!(send("_s=2&en=user_engagement&gcs=G101&gcu=1").await, first);
     assert_ne!(send("_s=3&en=page_view&gcs=G111").await, first);
 }
+
+#[actix_web::test]
+async fn the_persisted_campaign_of_an_app_is_ignored_without_changing_the_event_id() {
+    let harness = TestGateway::new();
+    for (path, app) in [("/track", "android"), ("/e/", "posthog-ios")] {
+        let send = async |name: &str, library: &str| {
+            let properties = json!({"token": "example", "mp_lib": library, "$lib": library,
+                "distinct_id": "a", "time": NOW, "utm_campaign": "spring"});
+            let body = json!({"event": name, "properties": properties});
+            harness.exchange(post(path, body)).await
+        };
+        let played = send("Played", app).await;
+        assert_eq!(&*played.event(0).acquisition.utm_campaign, "");
+        let opened = send("Deep Link Opened", app).await;
+        assert_eq!(&*opened.event(0).acquisition.utm_campaign, "spring");
+        if path == "/track" {
+            assert_eq!(played.ids(), send("Played", "python").await.ids());
+        }
+    }
+}

@@ -139,3 +139,36 @@ async fn a_copy_within_a_batch_does_not_move_the_next_event() {
     let sent = TestGateway::new().exchange(post("/v1/batch", batch)).await;
     assert_eq!(sent.event(2).time.map(|time| time.0), Some(NOW - 8));
 }
+
+#[actix_web::test]
+async fn an_update_in_any_spelling_is_an_event_and_a_change() {
+    let properties = json!({"order_id": "7", "total": 120, "nonInteraction": true});
+    let call = json!({"writeKey": "example", "anonymousId": "a", "event": "order_updated", "properties": properties});
+    let sent = TestGateway::new().exchange(post("/v1/t", call)).await;
+    let [event, update]: [String; 2] = sent.lines().try_into().unwrap();
+    assert!(event.starts_with("order_updated visitor=a"), "{event}");
+    assert!(
+        update.starts_with("order_update visitor=a 120 USD order=7"),
+        "{update}"
+    );
+}
+
+#[actix_web::test]
+async fn an_order_without_an_id_is_a_duplicate_only_as_a_retry_or_a_reload() {
+    let harness = TestGateway::new();
+    let order = |key: &str, user: &str, time: i64| {
+        let properties = json!({"order_id": "7", "total": 100});
+        let call = json!({"writeKey": key, "anonymousId": "a", "userId": user, "timestamp": time,
+            "event": "Order Completed", "properties": properties});
+        post("/v1/t", call)
+    };
+    let id = async |request: TestRequest| harness.exchange(request).await.ids()[0];
+    let first = id(order("writer-2", "", NOW - 9)).await;
+    assert_eq!(id(order("writer-2", "", NOW - 9)).await, first);
+    assert_ne!(id(order("writer-2", "", NOW)).await, first);
+    assert_ne!(id(order("writer-2", "u", NOW - 9)).await, first);
+    assert_eq!(
+        id(from_browser(order("example", "", NOW - 9))).await,
+        id(from_browser(order("example", "", NOW))).await
+    );
+}
