@@ -57,3 +57,11 @@ test("an order has its coupon, discount, tax and shipping", async () => {
   const body = await publish("checkout_completed", "/", { checkout: { ...checkout, ...details } });
   expect(body.order).toEqual({ coupon: "WELCOME", discount: 20, tax: 6, shipping: 4 });
 });
+
+test("the pixel names a product as Shopify's order export does", () => {
+  const pixel = shopifySale({ origin: "", domain: "shop.test", needsConsent: false });
+  const item = new Function("analytics", `${pixel}\nreturn item;`)({ subscribe: () => undefined });
+  const variant = { price: { amount: 40 }, product: { id: "9", title: "Wok" } };
+  expect(item({ ...variant, sku: "WOK-L", title: "Large" }, 1)).toMatchObject({ id: "WOK-L", name: "Wok - Large" });
+  expect(item({ ...variant, sku: null, title: "Default Title" }, 1)).toMatchObject({ id: "9", name: "Wok" });
+});

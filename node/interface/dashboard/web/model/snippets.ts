@@ -108,8 +108,9 @@ const waitForCookie = `
 
 /** Shopify's checkout does not load the theme, so a custom pixel sends the shop events. In cookie mode, it reads the tracker's id. */
 export const shopifySale = (target: Target): string => `const item = (variant, quantity) => ({
-  id: variant.product.id,
-  name: variant.product.title,
+  // Shopify's order export has the same id and name.
+  id: variant.sku || variant.product.id,
+  name: [variant.product.title, variant.title].filter((title) => title && title !== "Default Title").join(" - "),
   category: variant.product.type,
   price: variant.price.amount,
   quantity,
