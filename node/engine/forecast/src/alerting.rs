@@ -225,7 +225,15 @@ async fn evaluate_buckets(
     };
     outbox.is_firing = incident.is_some();
     outbox.covered_until = Some(end);
-    outbox.problem = response.unavailable.map(|unavailable| unavailable.message);
+    let omitted = response.other_currencies.join(", ");
+    // An alert that names its currency leaves out the others on purpose. The dashboard translates this message.
+    let currency_problem = (!omitted.is_empty() && alert.currency.is_none()).then(|| {
+        format!("amounts in {omitted} are left out; set a reporting currency and load exchange rates, or add an alert for each currency")
+    });
+    outbox.problem = response
+        .unavailable
+        .map(|unavailable| unavailable.message)
+        .or(currency_problem);
     let change_min = f64::from(alert.change_percent_min) / 100.0;
     let series = &fitted.series;
     for index in series.index(first)..series.observations.len() {
@@ -244,7 +252,7 @@ async fn evaluate_buckets(
         let recovery = incident
             .as_ref()
             .and_then(|incident| incident.recovery(&fitted, index, direction, change_min));
-        let (anomaly, reason) = match (recovery, anomaly.filter(is_large)) {
+        let (anomaly, mut reason) = match (recovery, anomaly.filter(is_large)) {
             (Some((value, band)), _) => {
                 let bucket = format::bucket(measure, grid, time, value, band);
                 (None, format!("The alert has ended. {bucket}"))
@@ -264,6 +272,9 @@ async fn evaluate_buckets(
             }
             _ => continue,
         };
+        if !omitted.is_empty() {
+            reason = format!("{reason} Amounts in {omitted} are left out.");
+        }
         outbox.covered_until = Some(grid.shift(time, 1));
         outbox.is_firing = anomaly.is_some();
         let first_fired = incident.map(|incident| incident.fired);

@@ -76,6 +76,10 @@ impl ReportProvider for Traffic {
                 .iter()
                 .map(|name| match name.parse().unwrap() {
                     Metric::Events => json!(visitors as u64),
+                    Metric::TotalRevenue => json!([
+                        {"value": 2.0 * visitors, "currency": "EUR", "short": "", "long": ""},
+                        {"value": visitors, "currency": "USD", "short": "", "long": ""},
+                    ]),
                     metric => json!(value(metric, visitors)),
                 });
             json!({"dimensions": [label.to_string()], "metrics": Vec::from_iter(metrics)})
@@ -289,5 +293,32 @@ async fn silence_alert_fires_as_soon_as_late_events_appear() {
                 .unwrap();
         }
         assert_eq!(outbox.is_firing, is_firing, "{late_events} late events");
+    }
+}
+
+#[tokio::test]
+async fn revenue_alert_names_the_currencies_that_it_leaves_out() {
+    let now = START + SignedDuration::from_hours(60 * 24 + 1);
+    let reports: Arc<dyn ReportProvider> = Arc::new(Traffic {
+        now: Offset::UTC.to_timestamp(now).unwrap(),
+        factor: |hour| f64::from(hour / 24 < 59),
+        pending_late: 0,
+    });
+    let source = ReportSource::new(&reports, site()).unwrap();
+    for (currency, expected) in [
+        (None, Some("amounts in USD are left out")),
+        (Some("EUR"), None),
+    ] {
+        let alert =
+            json!({"name": "Sales", "on": "drop", "metric": "total_revenue", "currency": currency});
+        let alert: Alert = serde_json::from_value(alert).unwrap();
+        let mut outbox = Outbox::default();
+        let finding = alert
+            .evaluate(&source, &Forecaster::default(), &mut outbox)
+            .await;
+        let (reason, _) = finding.unwrap().unwrap();
+        assert!(reason.ends_with("Amounts in USD are left out."), "{reason}");
+        let problem = outbox.problem.as_deref();
+        assert_eq!(problem.and_then(|it| it.split(';').next()), expected);
     }
 }

@@ -229,7 +229,7 @@ pub struct NotifierActivity {
     pub state: NotifierState,
     /// The end of the last processed bucket or period, in the site's local time.
     pub covered_until: Option<String>,
-    /// Why evaluation fails, for example too little history or a removed segment.
+    /// Why evaluation fails, for example too little history or a removed segment, or the currencies that it leaves out.
     pub problem: Option<String>,
     /// Up to five notifications, newest first.
     pub notices: Vec<NotificationDocument>,

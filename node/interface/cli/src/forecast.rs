@@ -96,5 +96,13 @@ fn render(response: &ForecastDocument) -> String {
         error.map_or(0.0, |error| error.relative * 100.0),
         error.map_or(0.0, |error| error.naive_relative * 100.0)
     ));
+    if let Some(currency) = &response.currency
+        && !response.other_currencies.is_empty()
+    {
+        lines.push(format!(
+            "Only amounts in {currency} are included. Those in {} are left out; select a currency with --currency.",
+            response.other_currencies.join(", ")
+        ));
+    }
     lines.join("\n")
 }

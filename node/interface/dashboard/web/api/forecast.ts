@@ -14,7 +14,7 @@ export type Band = Pick<api.ForecastBucket, "time" | "expected" | "lower" | "upp
 export type Anomaly = Omit<api.AnomalyDocument, "reason">;
 export type Forecast = View<
   api.ForecastDocument,
-  "unavailable",
+  "unavailable" | "other_currencies",
   { error: Pick<api.ForecastAccuracy, "relative"> | null; past: Band[]; forecast: Band[]; odd: Anomaly[] }
 >;
 

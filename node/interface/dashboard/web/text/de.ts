@@ -31,6 +31,7 @@ export const de: Texts = {
     },
     sparse: { day: "Keine Prognose: Die meisten Tage haben keinen Wert.", hour: "Keine Prognose: Die meisten Stunden haben keinen Wert." },
     failed: (reason) => `Keine Prognose: ${reason}`,
+    omitted: (currencies) => `Die Prognose enthält keine Beträge in ${currencies}.`,
     odd: "Auffällig",
     more: (count) => `${count} weitere`,
     fewer: "Weniger",

@@ -24,6 +24,7 @@ export const en = {
     },
     sparse: { day: "No forecast: most days have no data.", hour: "No forecast: most hours have no data." },
     failed: (reason: string) => `No forecast: ${reason}`,
+    omitted: (currencies: string) => `The forecast leaves out amounts in ${currencies}.`,
     odd: "Unusual",
     more: (count: number) => `${count} more`,
     fewer: "Show fewer",

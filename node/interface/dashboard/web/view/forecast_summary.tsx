@@ -40,6 +40,7 @@ export function ForecastSummary(props: ForecastSummaryProps) {
   return (
     <div class="forecast-summary" data-testid="forecast-summary">
       <Show when={unavailable()}>{(message) => <p class="muted">{message()}</p>}</Show>
+      <Show when={props.response?.other_currencies?.join(", ")}>{(codes) => <p class="muted">{text.forecast.omitted(codes())}</p>}</Show>
       <Show when={all().length > 0}>
         <div class="anomalies">
           <span class="muted">{text.forecast.odd}</span>

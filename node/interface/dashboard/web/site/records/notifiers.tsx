@@ -97,7 +97,7 @@ function Notifier(props: {
       detail={
         <>
           <p>{summary(props.record)}</p>
-          <Show when={props.record.problem}>{(problem) => <p>{text.problem(merchantMessage(problem()))}</p>}</Show>
+          <Show when={props.record.problem}>{(problem) => <p>{describeProblem(problem())}</p>}</Show>
           <Show when={props.record.notices[0]}>{(notice) => <Notification notice={notice()} />}</Show>
           <p role="status" classList={{ warning: tested()?.is_sent === false }}>
             {tested() && (tested()?.is_sent ? text.testSent : text.testFailed(merchantMessage(tested()?.error ?? "")))}
@@ -145,4 +145,10 @@ function summary(record: Alert | MailedReport): string {
 function labelOf(name: string): string {
   const known = metrics.find((metric: Metric) => metric.apiName === name || metric.apiNameByDimension === name);
   return known ? metricLabel(known, true) : name;
+}
+
+/** An alert that leaves out currencies is still checked, unlike one with any other problem. */
+function describeProblem(problem: string): string {
+  const currencies = /^amounts in (.+) are left out;/.exec(problem)?.[1];
+  return currencies ? text.omitted(currencies) : text.problem(merchantMessage(problem));
 }

@@ -91,6 +91,8 @@ const en = {
     removeHint: "No further notifications are sent, and the history is deleted.",
     sent: (time: string) => `Sent ${time}:`,
     problem: (reason: string) => `Cannot be checked: ${reason}`,
+    omitted: (currencies: string) =>
+      `Amounts in ${currencies} are not checked. They need a reporting currency and exchange rates, or an alert of their own.`,
     retried: (to: string, error: string) => `Delivery to ${to} failed and will be retried: ${error}`,
     failed: (to: string, error: string) => `Delivery to ${to} failed: ${error}`,
   },
@@ -190,6 +192,8 @@ export const recordsText = localized(en, {
     removeHint: "Es werden keine weiteren Benachrichtigungen gesendet, und der Verlauf wird gelöscht.",
     sent: (time) => `Gesendet ${time}:`,
     problem: (reason) => `Kann nicht geprüft werden: ${reason}`,
+    omitted: (currencies) =>
+      `Beträge in ${currencies} werden nicht geprüft. Sie brauchen eine Berichtswährung und Wechselkurse oder einen eigenen Alarm.`,
     retried: (to, error) => `Die Zustellung an ${to} ist fehlgeschlagen und wird wiederholt: ${error}`,
     failed: (to, error) => `Die Zustellung an ${to} ist fehlgeschlagen: ${error}`,
   },
