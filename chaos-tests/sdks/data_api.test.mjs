@@ -42,7 +42,7 @@ for (const transport of ["REST", "gRPC"]) {
       const metrics = ["totalUsers", "sessions", "screenPageViews", "eventCount", "totalRevenue"];
       const report = await connect(context, transport)("runReport", { property, ...query([], metrics) });
       assert.deepEqual(names(report.metricHeaders), metrics);
-      assert.deepEqual(rows(report), [["3", "3", "5", "8", "59.5"]]);
+      assert.deepEqual(rows(report), [["2", "3", "5", "8", "59.5"]]);
     });
 
     test("runReport filters by campaign", async (context) => {

@@ -1169,6 +1169,8 @@ pub struct SubscribedEvent {
     pub counted_visitor: ::core::option::Option<u64>,
     #[prost(message, optional, tag = "51")]
     pub counted_revenue: ::core::option::Option<Revenue>,
+    #[prost(fixed64, optional, tag = "52")]
+    pub counted_person: ::core::option::Option<u64>,
 }
 /// Generated client implementations.
 pub mod subscriber_client {

@@ -3,10 +3,10 @@
 use std::{sync::Arc, time::Duration};
 
 use jiff::{Timestamp, tz::TimeZone};
-use ringtail_api_model::{StatsRequest, StatsResponse};
+use ringtail_api_model::{Metric, StatsRequest, StatsResponse};
 use ringtail_data_api::{
-    CustomDefinitions, DataApiError, PropertyInfo, ReportBackend, batch_run_reports, list_fields,
-    property_id, run_realtime_report, run_report,
+    CustomDefinitions, DEVICES_NOTE, DataApiError, PropertyInfo, ReportBackend, batch_run_reports,
+    list_fields, property_id, run_realtime_report, run_report,
     wire::{
         BatchRunReportsRequest, BatchRunReportsResponse, Metadata, RunRealtimeReportRequest,
         RunRealtimeReportResponse, RunReportRequest, RunReportResponse,
@@ -119,6 +119,7 @@ impl DataApiService {
             },
             site,
             deadline: Instant::now() + CALL_TIMEOUT,
+            people_deadline: Instant::now() + CALL_TIMEOUT / 2,
         })
     }
 }
@@ -129,6 +130,8 @@ struct SiteBackend<'a> {
     site: Arc<Site>,
     property: PropertyInfo,
     deadline: Instant,
+    /// Counting people needs a scan. It ends early enough to leave time for counting visitors instead.
+    people_deadline: Instant,
 }
 
 impl ReportBackend for SiteBackend<'_> {
@@ -137,8 +140,42 @@ impl ReportBackend for SiteBackend<'_> {
     }
 
     async fn query(&self, query: StatsRequest) -> Result<StatsResponse, DataApiError> {
+        let Some(of_people) = with_users_for_visitors(&query) else {
+            return self.run(query, self.deadline).await;
+        };
+        // Imported totals, expired days and periods beyond the limits of a scan have only visitors.
+        if Instant::now() < self.people_deadline
+            && let Ok(response) = self.run(of_people, self.people_deadline).await
+            && !response.meta.imports_included
+            && response.meta.imports_skip_reason.is_none()
+        {
+            return Ok(response);
+        }
+        let mut response = self.run(query, self.deadline).await?;
+        response.meta.notes.push(DEVICES_NOTE.to_owned());
+        Ok(response)
+    }
+}
+
+/// Returns the query with `users` in place of `visitors`, or `None` if it does not have that metric.
+fn with_users_for_visitors(query: &StatsRequest) -> Option<StatsRequest> {
+    let mut query = query.clone();
+    let metric = query
+        .metrics
+        .iter_mut()
+        .find(|name| name.as_str() == Metric::Visitors.name())?;
+    Metric::Users.name().clone_into(metric);
+    Some(query)
+}
+
+impl SiteBackend<'_> {
+    async fn run(
+        &self,
+        query: StatsRequest,
+        deadline: Instant,
+    ) -> Result<StatsResponse, DataApiError> {
         let report = traced(self.site.id, self.reports.query_internal(&self.site, query));
-        let Ok(report) = timeout_at(self.deadline, report).await else {
+        let Ok(report) = timeout_at(deadline, report).await else {
             let message =
                 format!("the call did not finish within {CALL_TIMEOUT:?}; narrow the date range");
             return Err(DataApiError::new(Code::DeadlineExceeded, message));

@@ -12,7 +12,7 @@ use std::{
 use ringtail_analytics::{HOUR_MS, Sale, Zone};
 use ringtail_api_model::Metric;
 use ringtail_proto::{EventItem, HourStart, UnixMillis};
-use ringtail_scan::{Field, Filter, UserLinks};
+use ringtail_scan::{Field, Filter};
 
 use crate::{
     count::{CountedRow, Labeler, RowValue, SpanResult},
@@ -195,7 +195,7 @@ impl SalesCounter<'_> {
                     let row = sums.entry((bucket, values)).or_default();
                     row.add(sale, &items, currency);
                     row.buyers
-                        .extend(links.as_ref().and_then(|links| buyer(sale, links)));
+                        .extend(links.as_ref().and_then(|links| links.buyer(sale)));
                 }
             }
             if sums.len() > rows_max {
@@ -342,13 +342,4 @@ pub(crate) fn hour_ranges(zone: &Zone, hours: BTreeSet<HourStart>) -> Vec<Range<
         }
     }
     ranges
-}
-
-/// Returns the key of the person who placed an order.
-fn buyer(sale: &Sale, links: &UserLinks) -> Option<u64> {
-    let origin = sale.origin.filter(|_| !sale.is_refund)?;
-    let user = links
-        .stated_user(&sale.user_id)
-        .or_else(|| links.user_at(origin.visitor.0, (origin.time.0, origin.time.0)));
-    Some(user.unwrap_or(origin.visitor.0))
 }

@@ -14,7 +14,7 @@ use ringtail_analytics::{
 use ringtail_proto::HourStart;
 
 use crate::{
-    RevenueConverter,
+    RevenueConverter, UserLinks,
     evaluator::{FilterContext, FilterEvaluator, PrefilterResult, SegmentMatch},
     event_set::EventSet,
     field::Field,
@@ -131,7 +131,13 @@ impl<'a> ScanFold<'a> {
         let Some(block) = self.blocks.get(block_index) else {
             return Ok(Vec::new());
         };
-        let columns = self.query.columns(&block.span());
+        let mut columns = self.query.columns(&block.span());
+        if self.with_users
+            && self.needs_events
+            && self.people.is_some_and(|it| it.links.has_shared_devices())
+        {
+            columns.add_times();
+        }
         block.unpack(&columns).map_err(row_error_for(block))?;
         let visit_filter = self
             .visit_filter
@@ -228,6 +234,7 @@ impl<'a> ScanFold<'a> {
             }
             return;
         };
+        let mut links_if_shared = None;
         if let Some(people) = self.people {
             visit.history = ValueRef {
                 block: self.blocks.len() as u32 - 1,
@@ -236,11 +243,12 @@ impl<'a> ScanFold<'a> {
             if self.with_users {
                 self.rows.users.clear();
                 self.rows.users.extend(people.links.user(first.segment));
-                // The users of single events are unknown, so a filter on events sees only the visit's user.
                 if !self.needs_events {
                     self.rows
                         .users
                         .extend(people.links.users_during(first.segment));
+                } else if people.links.is_shared(first.segment.visitor) {
+                    links_if_shared = Some(&*people.links);
                 }
             }
         }
@@ -266,6 +274,7 @@ impl<'a> ScanFold<'a> {
             self.record_unlisted(&visit, segments);
         }
         let counts_segments = self.counts_segments
+            && links_if_shared.is_none()
             && (all_match || !self.needs_events)
             && !segments.iter().any(|segment| self.is_split(segment));
         if !counts_segments {
@@ -284,7 +293,7 @@ impl<'a> ScanFold<'a> {
         let mut is_counted = if counts_segments {
             self.count_segments(segments, shared.as_deref().unwrap_or_default())
         } else {
-            self.count_events(&visit, segments, shared.as_deref())
+            self.count_events(&visit, segments, shared.as_deref(), links_if_shared)
         };
         if let Some(groups) = shared
             .as_deref()
@@ -328,18 +337,21 @@ impl<'a> ScanFold<'a> {
     }
 
     /// Counts the matching events, each in its own groups unless `shared` is given. Returns whether any were counted.
+    /// With `links_if_shared`, each event counts for its own user.
     fn count_events(
         &mut self,
         visit: &VisitRef,
         segments: &[SegmentRef<'_>],
         shared: Option<&[u32]>,
+        links_if_shared: Option<&UserLinks>,
     ) -> bool {
         let mut is_counted = false;
         for (number, events) in &self.passing {
             let Some(segment) = segments.get(*number) else {
                 continue;
             };
-            let times = EventTimes::new(segment, self.is_split(segment));
+            let times =
+                EventTimes::new(segment, links_if_shared.is_some() || self.is_split(segment));
             let hour = self.rows.bucket(segment.time_ms(0));
             let kinds = segment.block.kinds(segment.segment);
             let first = segment.segment.positions().start;
@@ -350,7 +362,16 @@ impl<'a> ScanFold<'a> {
                     continue;
                 }
                 let bucket = match times.get(position) {
-                    Some(time_ms) => self.rows.bucket(time_ms),
+                    Some(time_ms) => {
+                        if let Some(links) = links_if_shared {
+                            let (visitor, run) = (segment.segment.visitor, segment.segment.run);
+                            self.rows.users.clear();
+                            self.rows
+                                .users
+                                .extend(links.user_of_event(visitor, run, time_ms));
+                        }
+                        self.rows.bucket(time_ms)
+                    }
                     None => hour,
                 };
                 let counted = (1, u32::from(kind == Some(PAGEVIEW)));
@@ -473,7 +494,7 @@ impl<'a> ScanFold<'a> {
     }
 }
 
-/// The event times of a segment. They are loaded only if a bucket boundary falls inside its hour.
+/// The event times of a segment. They are loaded only if a bucket boundary falls inside its hour, or its device is shared.
 struct EventTimes {
     hour_ms: i64,
     /// Position of the first event.
@@ -482,8 +503,8 @@ struct EventTimes {
 }
 
 impl EventTimes {
-    fn new(segment: &SegmentRef<'_>, is_split: bool) -> Self {
-        let times = is_split.then(|| segment.block.times(segment.segment).collect());
+    fn new(segment: &SegmentRef<'_>, is_needed: bool) -> Self {
+        let times = is_needed.then(|| segment.block.times(segment.segment).collect());
         Self {
             hour_ms: segment.time_ms(0),
             first: segment.segment.positions().start,
@@ -491,7 +512,7 @@ impl EventTimes {
         }
     }
 
-    /// Returns the time of an event, or `None` if the whole hour is in one bucket.
+    /// Returns the time of an event, or `None` if the times were not loaded.
     fn get(&self, position: usize) -> Option<i64> {
         let offset_ms = self.offsets_ms.get(position - self.first)?;
         Some(self.hour_ms + i64::from(*offset_ms))

@@ -3,7 +3,7 @@
 use std::{num::NonZeroU64, ops::ControlFlow};
 
 use ringtail_analytics::{
-    MergedUsers, SiteView, VisitorHistory,
+    FoundVisit, MergedUsers, Sale, SiteView, VisitorHistory,
     block::{BlockSegment, IdMap, Sighting, VisitorLink, key_of},
 };
 use ringtail_proto::{RowReader, is_placeholder_id};
@@ -24,9 +24,14 @@ pub struct UserLinks {
     only_users: IdMap<u64, Option<NonZeroU64>>,
     /// The users with several ids. The other fields name them by their current one.
     pub(crate) merged: MergedUsers,
+    visit_timeout_ms: i64,
+    bytes: usize,
 }
 
 impl UserLinks {
+    /// The memory limit for the links of an export or of an SQL scan. It equals that of the largest reports.
+    pub const BYTES_MAX: usize = 1 << 30;
+
     /// Loads all links of a site. Returns `None` if they need more than `bytes_max` of memory.
     ///
     /// # Errors
@@ -65,6 +70,7 @@ impl UserLinks {
         }
         let mut all = Self {
             merged,
+            visit_timeout_ms: view.settings().visit_timeout_ms,
             ..Self::from_links(&links)
         };
         for (visitor, periods) in &mut all.shared {
@@ -87,7 +93,14 @@ impl UserLinks {
                 all.sighted_since.insert(*visitor, since_ms);
             }
         }
+        all.bytes = bytes;
         Ok(Some(all))
+    }
+
+    /// Returns the approximate size in memory.
+    #[must_use]
+    pub const fn memory_bytes(&self) -> usize {
+        self.bytes
     }
 
     fn from_links(links: &[(VisitorLink, u64)]) -> Self {
@@ -117,6 +130,61 @@ impl UserLinks {
     pub fn stated_user(&self, user_id: &str) -> Option<u64> {
         let id = user_id.as_bytes();
         (!is_placeholder_id(id)).then(|| self.merged.current(key_of(id)))
+    }
+
+    /// Returns the key of the person who placed an order.
+    #[must_use]
+    pub fn buyer(&self, sale: &Sale) -> Option<u64> {
+        let origin = sale.origin.filter(|_| !sale.is_refund)?;
+        Some(self.person_of_event(&sale.user_id, origin.visitor.0, origin.time.0, None))
+    }
+
+    /// Returns the key of the user that an event states, or else of the user of its device, or else the visitor.
+    #[must_use]
+    pub fn person_of_event(
+        &self,
+        user_id: &str,
+        visitor: u64,
+        time_ms: i64,
+        visit: Option<&FoundVisit>,
+    ) -> u64 {
+        let (visitor, period) = visitor_and_period(visitor, time_ms, visit);
+        self.stated_user(user_id)
+            .or_else(|| self.user_of_event(visitor, period, time_ms))
+            .unwrap_or(visitor)
+    }
+
+    /// Returns the key of a visit's user, or else its visitor. Of several users, it returns the last one.
+    #[must_use]
+    pub fn person_of_visit(&self, visitor: u64, start_ms: i64, visit: Option<&FoundVisit>) -> u64 {
+        let (visitor, period) = visitor_and_period(visitor, start_ms, visit);
+        self.user_at(visitor, period).unwrap_or(visitor)
+    }
+
+    /// Returns the key of the user who had a device at one time of a visit. A user keeps the device until the next one
+    /// appears, and the first user also has the events before their login.
+    pub(crate) fn user_of_event(
+        &self,
+        visitor: u64,
+        visit: (i64, i64),
+        time_ms: i64,
+    ) -> Option<u64> {
+        // An `identify` call starts no visit, so it can precede the visit's first event.
+        let period = (visit.0 - self.visit_timeout_ms, visit.1);
+        let best = self.sightings_in(visitor, period).min_by_key(|it| {
+            let distance_ms = it.distance_ms((time_ms, time_ms));
+            // Sightings overlap if users take turns. Only their ends are known to be events of the user.
+            let is_at_end = it.first_ms == time_ms || it.last_ms == time_ms;
+            (
+                it.first_ms > time_ms,
+                distance_ms,
+                !is_at_end,
+                -it.first_ms,
+                it.user,
+            )
+        });
+        best.map(|it| it.user)
+            .or_else(|| self.user_at(visitor, visit))
     }
 
     /// Returns whether a visitor id was seen with any user.
@@ -161,17 +229,30 @@ impl UserLinks {
         self.shared.contains_key(&visitor)
     }
 
-    /// Returns the keys of the users that a visit on a shared device states.
+    pub(crate) fn has_shared_devices(&self) -> bool {
+        !self.shared.is_empty()
+    }
+
+    /// Returns the keys of the users of a visit on a shared device. A key can occur several times.
     pub(crate) fn users_during(&self, segment: &BlockSegment) -> impl Iterator<Item = u64> {
+        let (visitor, run) = (segment.visitor, segment.run);
+        let first = self
+            .is_shared(visitor)
+            .then(|| self.user_of_event(visitor, run, run.0));
+        self.sightings_in(visitor, run)
+            .map(|it| it.user)
+            .chain(first.flatten())
+    }
+
+    /// Returns the exact sightings on a shared device that overlap a period.
+    fn sightings_in(&self, visitor: u64, period: (i64, i64)) -> impl Iterator<Item = &Sighting> {
         let since_ms = self
             .sighted_since
-            .get(&segment.visitor)
+            .get(&visitor)
             .copied()
             .unwrap_or(i64::MAX);
-        let periods = self.shared.get(&segment.visitor).into_iter().flatten();
-        periods
-            .filter(move |it| it.first_ms >= since_ms && it.distance_ms(segment.run) == 0)
-            .map(|it| it.user)
+        let sightings = self.shared.get(&visitor).into_iter().flatten();
+        sightings.filter(move |it| it.first_ms >= since_ms && it.distance_ms(period) == 0)
     }
 
     /// Returns the keys of all users who were seen with a visitor id. A key can occur several times.
@@ -190,4 +271,11 @@ impl UserLinks {
                 .map(NonZeroU64::get),
         )
     }
+}
+
+/// Returns the visitor and the period of a visit, or those of the event if it has no visit.
+fn visitor_and_period(visitor: u64, time_ms: i64, visit: Option<&FoundVisit>) -> (u64, (i64, i64)) {
+    visit
+        .and_then(|visit| Some((visit.visitor?.0, visit.period)))
+        .unwrap_or((visitor, (time_ms, time_ms)))
 }

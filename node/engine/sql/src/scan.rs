@@ -4,6 +4,7 @@ mod convert;
 mod events;
 pub(crate) mod exec;
 mod extras;
+mod people;
 pub(crate) mod remote;
 mod roles;
 mod sale_row;
@@ -81,6 +82,7 @@ struct GroupScan {
     sites: BTreeMap<SiteId, (Arc<Site>, TimeZone)>,
     times: (i64, i64),
     hour_visits: visit_columns::HourVisitsCache,
+    user_links: people::UserLinksCache,
 }
 
 impl ScanSpec {
@@ -177,6 +179,7 @@ impl Scanner {
             sites: sites.collect::<Result<_>>()?,
             times: scan.times,
             hour_visits: visit_columns::HourVisitsCache::new(),
+            user_links: people::UserLinksCache::default(),
         });
         let missing = self.ring.partitions.missing_objects(group);
         let missing = missing.map_err(unavailable)?;

@@ -254,6 +254,9 @@ pub struct EventLine {
     /// The currency of `counted_revenue`, which is the reporting currency if there is a rate.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub counted_currency: String,
+    /// In an export, the key of the event's user, or else its visitor. `users` counts those of the events with a `counted_visitor`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub counted_person: String,
 }
 
 /// The revenue of a stored event.

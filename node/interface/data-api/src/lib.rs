@@ -29,4 +29,4 @@ pub use error::DataApiError;
 pub use json::{EnumEncoding, JsonResponse, parse_json_request};
 pub use metadata::{CustomDefinitions, list_fields};
 pub use methods::{batch_run_reports, property_id, run_realtime_report, run_report};
-pub use reader::{PropertyInfo, ReportBackend};
+pub use reader::{DEVICES_NOTE, PropertyInfo, ReportBackend};

@@ -14,12 +14,15 @@ use crate::error::{DataApiError, invalid};
 /// The maximum number of rows that one call reads. It equals Google's limit for a response.
 const ROWS_MAX: usize = 250_000;
 
+/// The note that a [`ReportBackend`] adds to a response in which it could not count people.
+pub const DEVICES_NOTE: &str = "a user with several devices counts once for each of them";
+
 /// The report engine, as seen by a caller that is authorized for one site.
 pub trait ReportBackend: Sync {
     /// Returns the site.
     fn property(&self) -> &PropertyInfo;
 
-    /// Runs a query.
+    /// Runs a query. Google's users are people, so `visitors` is counted as `users` where that is possible.
     fn query(
         &self,
         query: StatsRequest,
@@ -121,6 +124,10 @@ impl Findings {
                 "the numbers are stale, because no up-to-date replica could be reached",
             ),
             (is_estimated, "user counts are estimates"),
+            (
+                meta.notes.iter().any(|note| note == DEVICES_NOTE),
+                DEVICES_NOTE,
+            ),
             (
                 meta.pending_late > 0,
                 "some late events are not counted yet",

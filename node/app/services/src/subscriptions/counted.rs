@@ -1,6 +1,9 @@
-//! Adds to exported events the name, the visitor and the revenue under which reports count them.
+//! Adds to exported events the name, the visitor, the person and the revenue under which reports count them.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::HashMap,
+    sync::{Arc, OnceLock},
+};
 
 use ringtail_analytics::{
     CopyStatus, HourVisits, ReportingCurrency, SiteView, StateError, VisitFinder,
@@ -9,6 +12,7 @@ use ringtail_history::HistoryError;
 use ringtail_metadata::MetadataView;
 use ringtail_partition::{PartitionError, Partitions, SiteMachineError, ViewAt};
 use ringtail_proto::{EventRole, HourStart, SiteId, UnixMillis, VisitorId, wire::v1};
+use ringtail_scan::{ScanError, UserLinks};
 use tokio::task::spawn_blocking;
 
 use super::{
@@ -26,6 +30,8 @@ pub(super) struct EventCounter {
     metadata_view: Arc<MetadataView>,
     site: SiteId,
     hours: HashMap<HourStart, Arc<HourVisits>>,
+    /// The first batch loads the links. They are `None` if they exceed the memory limit, and the export then names no people.
+    links: Arc<OnceLock<Option<UserLinks>>>,
 }
 
 impl EventCounter {
@@ -35,6 +41,7 @@ impl EventCounter {
             metadata_view: Arc::clone(&subscriptions.metadata_view),
             site,
             hours: HashMap::new(),
+            links: Arc::default(),
         }
     }
 
@@ -55,7 +62,16 @@ impl EventCounter {
             rates: self.metadata_view.exchange_rates(),
         });
         let mut hours = std::mem::take(&mut self.hours);
+        let links = Arc::clone(&self.links);
         let annotated = spawn_blocking(move || {
+            let links = match links.get() {
+                Some(loaded) => loaded,
+                None => {
+                    let ViewAt { view, reader, .. } = &snapshot;
+                    let loaded = UserLinks::load(view, reader, UserLinks::BYTES_MAX, &|| false)?;
+                    links.get_or_init(|| loaded)
+                }
+            };
             let mut finder = VisitFinder::new(&snapshot.view, |hour| {
                 if let Some(visits) = hours.get(&hour) {
                     return Ok(Arc::clone(visits));
@@ -78,13 +94,21 @@ impl EventCounter {
                 if role.is_counted() && event.name != "engagement" {
                     let visit =
                         finder.find(VisitorId(event.visitor), UnixMillis(event.time_unix_ms))?;
+                    event.counted_person = links.as_ref().map(|links| {
+                        links.person_of_event(
+                            &event.user_id,
+                            event.visitor,
+                            event.time_unix_ms,
+                            visit.as_ref(),
+                        )
+                    });
                     event.counted_visitor =
                         visit.map_or(Some(event.visitor), |visit| Some(visit.visitor?.0));
                     set_name_and_revenue(event, &facts, role, &snapshot, target.as_ref())?;
                 }
             }
             drop(finder);
-            Ok::<_, StateError>((events, hours))
+            Ok::<_, ScanError>((events, hours))
         });
         (events, self.hours) = annotated
             .await

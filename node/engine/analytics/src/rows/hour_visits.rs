@@ -180,6 +180,8 @@ pub struct FoundVisit {
     pub id: Option<u64>,
     /// The visitor that reports count, who is also missing for those events.
     pub visitor: Option<VisitorId>,
+    /// The start and the end of the visit, or the event's own time outside a visit.
+    pub period: (i64, i64),
     /// The traffic source and campaign.
     pub acquisition: Option<Arc<Acquisition>>,
     /// The sums of the amounts of the visit's events. A currency can appear more than once. It is empty unless
@@ -245,6 +247,7 @@ impl<'a, L: FnMut(HourStart) -> Result<Arc<HourVisits>, StateError>> VisitFinder
             return Ok(Some(FoundVisit {
                 id: None,
                 visitor: None,
+                period: (time.0, time.0),
                 acquisition,
                 revenue: Vec::new(),
             }));
@@ -257,10 +260,13 @@ impl<'a, L: FnMut(HourStart) -> Result<Arc<HourVisits>, StateError>> VisitFinder
             let starts =
                 starts.filter(|it| it.duration_ms.is_some() && it.first_ms <= segment.first_ms);
             if let Some(start) = starts.max_by_key(|it| it.first_ms) {
+                let duration_ms = start.duration_ms.unwrap_or_default();
+                let end_ms = start.first_ms.saturating_add_unsigned(duration_ms);
                 let key = [start.visitor.to_le_bytes(), start.first_ms.to_le_bytes()];
                 return Ok(Some(FoundVisit {
                     id: Some(xxh3_64_with_seed(key.as_flattened(), self.view.site().0)),
                     visitor: Some(VisitorId(start.visitor)),
+                    period: (start.first_ms, end_ms),
                     acquisition,
                     revenue: if self.sums_revenue {
                         self.revenue(start_hour, start)?

@@ -96,6 +96,46 @@ fn each_user_of_a_shared_computer_has_their_own_visits() {
 }
 
 #[test]
+fn each_user_of_one_visit_at_a_kiosk_has_their_own_events() {
+    let users = ["ada", "bea", "cat", "dan", "eve"];
+    let mut site = TestSite::new("UTC");
+    site.send(&[view(1, 2).from("Ads").by_user("ada")]);
+    for (number, user) in (0_u64..).zip(users) {
+        let at = |second: u64| view(2, 1).later(number * 300 + second);
+        site.send(&[
+            at(0).named("identify").by_user(user),
+            at(10).with("layout", "wide"),
+            at(240)
+                .named("purchase")
+                .with_extras(json!({"order_id": user})),
+        ]);
+    }
+    site.at("2026-04-01T00:00:00Z").checkpoint();
+    let steps = ["pageview", "purchase"].map(|name| json!(["is", "event:name", [name]]));
+    assert_eq!(
+        site.table(in_march(&["users", "buyers"], &[], json!([]))),
+        ": 5 5\n"
+    );
+    assert_eq!(
+        site.table(in_march(&["users", "visits"], &[], json!([steps[1]]))),
+        ": 5 1\n"
+    );
+
+    let funnel = site.analysis(AnalysisKind::Funnel, json!({"steps": steps}));
+    assert_eq!(funnel["steps"][1]["visitors"], 5, "{funnel}");
+    let experiment = site.analysis(AnalysisKind::Experiment, json!({"property": "layout"}));
+    assert_eq!(experiment["variants"][0]["conversions"], 5, "{experiment}");
+    let attribution = site.analysis(AnalysisKind::Attribution, json!({}));
+    assert_eq!(attribution["multi_touch_conversions"], 1, "{attribution}");
+    for (user, visits) in users.into_iter().zip([2, 1, 1, 1, 1]) {
+        for selection in [json!({"user_id": user}), json!({"order_id": user})] {
+            let list = site.analysis(AnalysisKind::Visits, selection);
+            assert_eq!(list["visits"].as_array().unwrap().len(), visits, "{list}");
+        }
+    }
+}
+
+#[test]
 fn an_app_that_replaces_its_id_at_the_login_remains_one_visitor() {
     let hits = [
         view(1, 1),

@@ -173,14 +173,15 @@ fn read_touches(
         EventMatcher::for_scope(window),
         EventMatcher::new(window, &is_direct),
     );
-    let mut conversions = ConversionReader::new(window, &query.conversion);
+    let mut reader = ConversionReader::new(window, &query.conversion);
     let mut labeler = GroupLabeler::new(window, &query.grouping, labels);
     let (mut kept, mut events) = (WindowRecords::new(), Vec::new());
+    let is_needed = |person: u64| people.is_none_or(|people| people.contains(&person));
     window.for_each_visit(|visit| {
-        let person = visit.person();
-        if people.is_none_or(|people| people.contains(&person)) {
+        let is_shared = visit.is_on_shared_device();
+        if is_shared || is_needed(visit.person()) {
             let conversions = if scope.search(visit) {
-                conversions.read(visit, &query.period)?
+                reader.read(visit, &query.period)?
             } else {
                 Box::default()
             };
@@ -209,14 +210,33 @@ fn read_touches(
                         }
                     });
             let clicks: Box<[Touch]> = clicks.collect();
-            let bytes = size_of_val(&*conversions) + size_of_val(&*clicks);
-            let touch = TouchingVisit {
-                start,
-                is_attended: visit.attributes.is_attended,
-                clicks,
-                conversions,
+            let mut keep = |person: u64, clicks: Box<[Touch]>, conversions: Box<[Conversion]>| {
+                let bytes = size_of_val(&*conversions) + size_of_val(&*clicks);
+                let touch = TouchingVisit {
+                    start,
+                    is_attended: visit.attributes.is_attended,
+                    clicks,
+                    conversions,
+                };
+                kept.push(person, visit.key, touch, bytes);
             };
-            kept.push(person, visit.key, touch, bytes);
+            if is_shared {
+                let mut by_person = HashMap::<u64, Vec<Touch>>::new();
+                for click in &clicks {
+                    by_person
+                        .entry(visit.person_at(click.time_ms))
+                        .or_default()
+                        .push(*click);
+                }
+                for (person, own) in reader.by_buyer(visit, &conversions)? {
+                    if is_needed(person) {
+                        let clicks = by_person.remove(&person).unwrap_or_default();
+                        keep(person, clicks.into(), own.into());
+                    }
+                }
+            } else {
+                keep(visit.person(), clicks, conversions);
+            }
         }
         Ok(())
     })?;
@@ -254,7 +274,8 @@ fn restore_touches(
     }
 }
 
-/// Returns the time of the first event from each campaign other than the visit's own. Reloads repeat a campaign.
+/// Returns the time and the campaign of each click after the visit's start. Only a page view can return to an earlier
+/// campaign, because other events repeat the campaign of a page that is still open.
 pub(super) fn campaign_clicks<'w>(
     visit: &Visit<'_, 'w>,
     events: &mut Vec<VisitEvent>,
@@ -274,16 +295,19 @@ pub(super) fn campaign_clicks<'w>(
     // Later events on the landing page may lack the referrer, on which the channel can depend.
     let [_, source, _, parameters @ ..] = CAMPAIGN_DIMENSIONS;
     let dimensions = || std::iter::once(source).chain(parameters);
-    let mut known = BTreeSet::from([Vec::from_iter(
-        dimensions().map(|it| values.value(it, own.id)),
-    )]);
+    let mut current = Vec::from_iter(dimensions().map(|it| values.value(it, own.id)));
+    let mut known = BTreeSet::from([current.clone()]);
     visit.list_events(&ALL_TIME, events)?;
     let clicks = events.iter().filter_map(|event| {
         let campaign = visit.extras(event, HitKind::CAMPAIGN).next()?;
         let fields = dimensions().map(|it| Some(campaign_field(campaign, it)?.into()));
-        known
-            .insert(fields.collect::<Option<_>>()?)
-            .then_some((event.time_ms, campaign))
+        let fields = fields.collect::<Option<Vec<_>>>()?;
+        let is_new = known.insert(fields.clone());
+        let is_click = is_new || event.is_pageview && fields != current;
+        if is_click {
+            current = fields;
+        }
+        is_click.then_some((event.time_ms, campaign))
     });
     Ok(clicks.collect())
 }

@@ -152,7 +152,7 @@ impl<'a> ConversionReader<'a> {
         }
     }
 
-    /// Returns the user that a conversion's order states, or else the person of its visit.
+    /// Returns the user that a conversion's order states, or else the person of its event.
     pub(super) fn buyer(
         &mut self,
         visit: &Visit<'_, '_>,
@@ -163,7 +163,25 @@ impl<'a> ConversionReader<'a> {
         };
         let order = self.orders.order(visit, &conversion.event)?;
         let user = order.and_then(|order| links.stated_user(&order.user_id));
-        Ok(user.unwrap_or_else(|| visit.person()))
+        Ok(user.unwrap_or_else(|| visit.person_at(conversion.event.time_ms)))
+    }
+
+    /// Divides the conversions of a visit on a shared device among their buyers. Every user of the visit has an entry.
+    pub(super) fn by_buyer(
+        &mut self,
+        visit: &Visit<'_, '_>,
+        conversions: &[Conversion],
+    ) -> Result<BTreeMap<u64, Vec<Conversion>>, ScanError> {
+        let users = visit.sharing_users().into_iter();
+        let mut by_buyer: BTreeMap<u64, Vec<Conversion>> =
+            users.map(|user| (user, Vec::new())).collect();
+        for conversion in conversions {
+            by_buyer
+                .entry(self.buyer(visit, conversion)?)
+                .or_default()
+                .push(*conversion);
+        }
+        Ok(by_buyer)
     }
 
     /// Returns a visit's conversions in a period, in order.

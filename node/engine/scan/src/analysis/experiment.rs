@@ -10,7 +10,7 @@ use super::{
     conversions::{Conversion, ConversionReader, RevenueTotals},
     labels::{GroupLabeler, Grouping, Labels},
     matcher::EventMatcher,
-    visit::VisitKey,
+    visit::{VisitEvent, VisitKey},
     window::Window,
 };
 use crate::{Filter, Matcher, ScanError};
@@ -105,7 +105,7 @@ fn read_window(
         EventMatcher::for_scope(window),
         EventMatcher::new(window, &has_variant),
     );
-    let mut conversions = ConversionReader::new(window, &query.conversion);
+    let mut reader = ConversionReader::new(window, &query.conversion);
     let mut variants = GroupLabeler::new(window, &query.variant, labels);
     let (mut kept, mut events) = (WindowRecords::new(), Vec::new());
     window.for_each_visit(|visit| {
@@ -113,25 +113,36 @@ fn read_window(
         if has_variant.search(visit) && scope.search(visit) {
             visit.list_events(&query.period, &mut events)?;
         }
-        let exposures = events.iter().filter(|event| has_variant.matches(event));
-        let mut exposures =
-            exposures.map(|event| (event.time_ms, variants.group(visit, Some(event))));
-        let exposure = exposures.next();
-        let has_several_variants =
-            exposure.is_some_and(|(_, first)| exposures.any(|(_, variant)| variant != first));
-        let conversions = conversions.read(visit, &query.period)?;
-        if exposure.is_some() || !conversions.is_empty() {
-            let bytes = size_of_val(&*conversions);
-            kept.push(
-                visit.person(),
-                visit.key,
-                ExperimentVisit {
-                    exposure,
-                    has_several_variants,
-                    conversions,
-                },
-                bytes,
-            );
+        let conversions = reader.read(visit, &query.period)?;
+        let mut keep = |person: u64, events: &[VisitEvent], conversions: Box<[Conversion]>| {
+            let exposures = events.iter().filter(|event| has_variant.matches(event));
+            let mut exposures =
+                exposures.map(|event| (event.time_ms, variants.group(visit, Some(event))));
+            let exposure = exposures.next();
+            let has_several_variants =
+                exposure.is_some_and(|(_, first)| exposures.any(|(_, variant)| variant != first));
+            if exposure.is_some() || !conversions.is_empty() {
+                let bytes = size_of_val(&*conversions);
+                kept.push(
+                    person,
+                    visit.key,
+                    ExperimentVisit {
+                        exposure,
+                        has_several_variants,
+                        conversions,
+                    },
+                    bytes,
+                );
+            }
+        };
+        if visit.is_on_shared_device() {
+            let by_person = visit.events_by_person(&events);
+            for (person, own) in reader.by_buyer(visit, &conversions)? {
+                let events = by_person.get(&person).map(Vec::as_slice);
+                keep(person, events.unwrap_or_default(), own.into());
+            }
+        } else {
+            keep(visit.person(), events.as_slice(), conversions);
         }
         Ok(())
     })?;

@@ -1,6 +1,6 @@
 //! One visit and the order of its events.
 
-use std::{ops::Range, sync::Arc};
+use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
 use ringtail_analytics::{
     Money, NO_VALUE,
@@ -103,8 +103,39 @@ impl<'v, 'w> Visit<'v, 'w> {
             .unwrap_or(self.key.visitor)
     }
 
+    /// Returns the person of the event at a time. It differs from [`Self::person`] only on a shared device.
+    pub(super) fn person_at(&self, time_ms: i64) -> u64 {
+        let shared = self.links_if_shared().zip(self.segments.first());
+        shared
+            .and_then(|(links, first)| {
+                links.user_of_event(self.key.visitor, first.segment.run, time_ms)
+            })
+            .unwrap_or_else(|| self.person())
+    }
+
+    /// Returns the users of a visit on a shared device. A user can occur several times.
+    pub(super) fn sharing_users(&self) -> Vec<u64> {
+        let shared = self.links_if_shared().zip(self.segments.first());
+        shared.map_or_else(Vec::new, |(links, first)| {
+            links.users_during(first.segment).chain(self.user).collect()
+        })
+    }
+
+    /// Divides events of the visit among their people, preserving their order.
+    pub(super) fn events_by_person(&self, events: &[VisitEvent]) -> BTreeMap<u64, Vec<VisitEvent>> {
+        let mut by_person = BTreeMap::<u64, Vec<VisitEvent>>::new();
+        for event in events {
+            by_person
+                .entry(self.person_at(event.time_ms))
+                .or_default()
+                .push(*event);
+        }
+        by_person
+    }
+
+    #[inline]
     pub(super) fn is_on_shared_device(&self) -> bool {
-        self.links_if_shared().is_some()
+        self.user.is_some() && self.links_if_shared().is_some()
     }
 
     /// Returns the site's links if the visit's device has several users.

@@ -117,7 +117,7 @@ pub struct DescribedEvent {
 }
 
 impl Analyzer<'_> {
-    /// Returns the person of the earliest visit that overlaps a period and has a matching event.
+    /// Returns the person of the first matching event in the visits that overlap a period.
     pub fn find_person(
         &self,
         period: Range<i64>,
@@ -127,7 +127,12 @@ impl Analyzer<'_> {
             let (mut matcher, mut found) = (EventMatcher::new(window, filter), None);
             window.for_each_visit(|visit| {
                 if found.is_none_or(|(key, _)| visit.key < key) && matcher.search(visit) {
-                    found = Some((visit.key, visit.person()));
+                    let mut events = Vec::new();
+                    visit.list_events(&ALL_TIME, &mut events)?;
+                    let event = events.iter().find(|event| matcher.matches(event));
+                    let person =
+                        event.map_or(visit.person(), |event| visit.person_at(event.time_ms));
+                    found = Some((visit.key, person));
                 }
                 Ok(())
             })?;
@@ -192,7 +197,10 @@ impl Analyzer<'_> {
             let mut reader = MetricReader::new(window, &totals, &query.metric, &query.period);
             let (mut list, weight) = (VisitList::default(), u64::from(window.is_in_period));
             window.for_each_visit(|visit| {
-                if person.is_some() && !people.contains(&visit.person()) {
+                if person.is_some()
+                    && !people.contains(&visit.person())
+                    && !visit.sharing_users().iter().any(|it| people.contains(it))
+                {
                     return Ok(());
                 }
                 let is_match = reader.read(visit)?;

@@ -23,7 +23,7 @@ use uuid::Uuid;
 use super::{GroupScan, extras, visit_columns};
 use crate::{
     error::{Result, SqlError, SqlErrorKind},
-    tables::columns::{Column, ColumnSource},
+    tables::columns::{Column, ColumnSource, Rowset},
 };
 
 const NANOS_PER_MS: i64 = 1_000_000;
@@ -36,9 +36,14 @@ impl GroupScan {
         let conversion =
             self.converts_revenue()
                 .then_some(["revenue_micros", "currency", "time_ms"]);
+        let person: &[&'static str] = match self.person_column() {
+            None | Some((Rowset::Visits, _)) => &[],
+            Some(_) => &["visitor", "user_id"],
+        };
         let others = filter_columns.iter().copied().chain(visitor);
         sources
             .chain(others)
+            .chain(person.iter().copied())
             .chain(conversion.into_iter().flatten())
             .collect()
     }
@@ -62,7 +67,20 @@ impl GroupScan {
     /// Returns a column for which the visits of the rows have to be looked up, if the scan has one.
     fn visit_column(&self) -> Option<&'static Column> {
         let mut columns = self.columns.iter().copied();
-        columns.find(|column| matches!(column.source, ColumnSource::Visit(_)))
+        columns.find(|column| {
+            matches!(
+                column.source,
+                ColumnSource::Visit(_) | ColumnSource::Person(Rowset::Events | Rowset::Visits)
+            )
+        })
+    }
+
+    /// Returns the table and the archive column of its times, if the scan has the column `person`.
+    fn person_column(&self) -> Option<(Rowset, &'static str)> {
+        self.columns.iter().find_map(|column| match column.source {
+            ColumnSource::Person(rowset) => Some((rowset, column.archive_name)),
+            _ => None,
+        })
     }
 
     /// Returns the scan's columns for the rows in `selected`.
@@ -90,14 +108,23 @@ impl GroupScan {
             );
             visits = found.await?;
         }
+        let mut people: Option<ArrayRef> = None;
+        if let Some((rowset, time)) = self.person_column() {
+            let keys = [sites()?, filtered("visitor")?, filtered(time)?];
+            let user_ids = match rowset {
+                Rowset::Visits => None,
+                _ => Some(texts(filtered("user_id")?.as_dictionary())?),
+            };
+            let found = self.find_people(rowset, &keys, user_ids.as_ref(), &visits);
+            people = Some(found.await?);
+        }
         let columns = self.columns.iter().zip(self.schema.fields());
         let columns = columns.map(|(target, field)| {
-            let is_added = matches!(target.source, ColumnSource::Reported(_));
-            let stored = filtered(if is_added {
-                target.name
-            } else {
-                target.archive_name
-            })?;
+            let stored = match (target.source, &people) {
+                (ColumnSource::Person(_), Some(people)) => Arc::clone(people),
+                (ColumnSource::Reported(_), _) => filtered(target.name)?,
+                _ => filtered(target.archive_name)?,
+            };
             self.convert_column(target.source, &stored, &sites, &visits, field.data_type())
         });
         let columns = columns.collect::<Result<_>>()?;
@@ -147,7 +174,9 @@ impl GroupScan {
             }
             ColumnSource::Properties => Arc::new(properties(stored)),
             ColumnSource::Extra(field) => Arc::new(extras::texts(stored, field)),
-            ColumnSource::Amount | ColumnSource::Reported(_) => Arc::clone(stored),
+            ColumnSource::Amount | ColumnSource::Reported(_) | ColumnSource::Person(_) => {
+                Arc::clone(stored)
+            }
             ColumnSource::Visit(column) => visit_columns::values(column, visits),
         })
     }

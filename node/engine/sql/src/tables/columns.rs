@@ -53,6 +53,8 @@ pub(crate) enum ColumnSource {
     Visit(VisitColumn),
     /// A part of an event's revenue, converted as in reports. The scan adds it to the batch under the column's own name.
     Reported(RevenueColumn),
+    /// Unix milliseconds, at which the person of a row of this table is looked up.
+    Person(Rowset),
 }
 
 /// A value of the visit that a row belongs to. The archive does not have it, so it is read from the site's state.
@@ -132,6 +134,7 @@ static EVENTS: &[Column] = with_attributes![
     extra("search_term"),
     column("total_revenue", "revenue_micros", ColumnSource::Reported(RevenueColumn::Amount)),
     column("revenue_currency", "currency", ColumnSource::Reported(RevenueColumn::Currency)),
+    column("person", "time_ms", ColumnSource::Person(Rowset::Events)),
 ];
 
 static VISITS: &[Column] = with_attributes![
@@ -150,6 +153,7 @@ static VISITS: &[Column] = with_attributes![
     visit_revenue(RevenueColumn::Amount),
     visit_revenue(RevenueColumn::Currency),
     visit_revenue(RevenueColumn::ByCurrency),
+    column("person", "first_ms", ColumnSource::Person(Rowset::Visits)),
 ];
 
 /// Lists the columns of `orders` or `items`, after those that identify the order. Those of its visit replace the semicolon.
@@ -184,6 +188,7 @@ static ORDERS: &[Column] = with_order![
     amount("discount"),
     amount("tax"),
     amount("shipping"),
+    column("person", "origin_ms", ColumnSource::Person(Rowset::Orders)),
 ];
 
 static ITEMS: &[Column] = with_order![
@@ -196,6 +201,7 @@ static ITEMS: &[Column] = with_order![
     column("quantity", "quantity", ColumnSource::Count),
     column("item_revenue", "gross_revenue", ColumnSource::Amount),
     text("revenue_currency");
+    column("person", "origin_ms", ColumnSource::Person(Rowset::Items)),
 ];
 
 impl Rowset {
@@ -243,7 +249,8 @@ pub(crate) fn schema<'a>(
             ColumnSource::Flag => (DataType::Boolean, false),
             ColumnSource::Money => (DataType::Decimal128(19, 6), true),
             ColumnSource::Amount => (RevenueColumn::Amount.data_type(), true),
-            ColumnSource::Visit(VisitColumn::Id | VisitColumn::Visitor) => (DataType::Int64, true),
+            ColumnSource::Visit(VisitColumn::Id | VisitColumn::Visitor)
+            | ColumnSource::Person(_) => (DataType::Int64, true),
             ColumnSource::Visit(VisitColumn::Revenue(part)) | ColumnSource::Reported(part) => {
                 (part.data_type(), true)
             }

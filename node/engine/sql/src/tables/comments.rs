@@ -40,6 +40,9 @@ fn of_events(column: &str) -> Option<&'static str> {
         "revenue_currency" => {
             "The site's reporting currency, or the event's own currency if there is no rate."
         }
+        "person" => {
+            "The event's user, or else its visitor. Reports count as users those of the rows with a visitor. Do not sum."
+        }
         "time" => "The time of the event.",
         "name" => "The name of the event, which is pageview for a page view.",
         "page" => "The path of the page.",
@@ -71,6 +74,7 @@ fn of_events(column: &str) -> Option<&'static str> {
 
 fn of_visits(column: &str) -> Option<&'static str> {
     Some(match column {
+        "person" => "The visit's last user, or else its visitor. Do not sum.",
         "time" => "The start of the visit.",
         "entry_page" => "The first page viewed.",
         "exit_page" => "The last page viewed.",
@@ -101,6 +105,7 @@ fn of_orders(column: &str) -> Option<&'static str> {
         "revenue_currency" => {
             "The site's reporting currency, or the order's own currency if there is no rate."
         }
+        "person" => "The buyer, as in reports. It matches person in events and visits. Do not sum.",
         "coupon" => "The discount code.",
         "discount" | "tax" | "shipping" => {
             "The amount that the shop stated for the whole order. Sum it per currency."

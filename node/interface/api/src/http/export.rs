@@ -21,7 +21,7 @@ use super::{
 };
 
 /// The CSV columns. New ones go at the end, because clients may read them by position.
-const COLUMNS: [&str; 53] = [
+const COLUMNS: [&str; 54] = [
     "time",
     "name",
     "page",
@@ -75,6 +75,7 @@ const COLUMNS: [&str; 53] = [
     "counted_visitor",
     "counted_revenue",
     "counted_currency",
+    "counted_person",
 ];
 
 pub(super) async fn export(

@@ -148,6 +148,10 @@ pub(super) fn document(event: &v1::SubscribedEvent) -> EventLine {
             .counted_visitor
             .map(|visitor| format!("{visitor:016x}"))
             .unwrap_or_default(),
+        counted_person: event
+            .counted_person
+            .map(|person| format!("{person:016x}"))
+            .unwrap_or_default(),
         counted_revenue: event
             .counted_revenue
             .as_ref()

@@ -48,11 +48,14 @@ SELECT *, false AS is_engagement,
     CASE WHEN name = 'Signup' THEN ['Signup'] WHEN point = '/thanks' THEN ['Thanks'] ELSE [] END AS goals
 FROM numbered JOIN visits USING (client, run);
 
--- The start of each visit, and its first click on each other campaign.
+-- The start of each visit, and each change of its campaign. Only a page view can return to an earlier campaign.
 CREATE TABLE touch_points AS
 SELECT visit, 0 AS place, NULL AS click_time, source AS touch_source FROM visits
 UNION ALL
-SELECT visit, min(event), min(time), origin FROM seen WHERE origin NOT IN ('Direct / None', source) GROUP BY visit, origin;
+SELECT visit, event, time, origin FROM (
+    SELECT visit, event, time, origin, source FROM seen WHERE origin <> 'Direct / None'
+    QUALIFY name = 'pageview' OR origin <> source AND event = min(event) OVER (PARTITION BY visit, origin))
+QUALIFY origin <> coalesce(lag(origin) OVER (PARTITION BY visit ORDER BY event), source);
 
 -- The difficult situations that the generated events must contain.
 CREATE VIEW situations AS UNPIVOT (

@@ -90,17 +90,20 @@ impl ErasureJob {
             other_user_ids: BTreeSet::new(),
             until: UnixMillis(erasure.requested_at.0 + AHEAD_MS_MAX),
         };
+        let mut user_keys = BTreeSet::new();
         if let ErasureSubject::User(user) = &erasure.subject {
             identity.visitors = self.previously_linked_visitors(erasure.site, *user)?;
             let users = BTreeSet::from([*user]);
-            let key = self
+            user_keys = self
                 .add_linked_visitors(&mut identity, erasure.site, users, end)
                 .await?;
-            if let Some(key) = key {
+            if let Some(key) = user_keys.first().copied() {
                 let others = self.other_user_ids(erasure.site, key, end).await?;
                 identity.other_user_ids.clone_from(&others);
-                self.add_linked_visitors(&mut identity, erasure.site, others, end)
+                let other_keys = self
+                    .add_linked_visitors(&mut identity, erasure.site, others, end)
                     .await?;
+                user_keys.extend(other_keys);
             }
         }
         if !identity.exceeds_limit()
@@ -109,7 +112,7 @@ impl ErasureJob {
                 .view()
                 .has_feature(Feature::SharedDeviceErasure)
         {
-            self.separate_shared_devices(&mut identity, erasure, end)
+            self.resolve_devices(&mut identity, erasure.site, user_keys, end)
                 .await?;
             self.add_order_copies(&mut identity, erasure, end).await?;
         }
@@ -150,35 +153,35 @@ impl ErasureJob {
         Ok(searched.await?.1.filter(|latest| *latest >= future))
     }
 
-    /// Adds the visitors of the events that name one of these users. Returns the ledger's key of such a user, or `None` if
-    /// there are no events.
+    /// Adds the visitors of the events that name one of these users. Returns the ledger's keys of the users who have
+    /// events.
     async fn add_linked_visitors(
         &self,
         identity: &mut ResolvedIdentity,
         site: SiteId,
         users: BTreeSet<[u8; 16]>,
         end: LogIndex,
-    ) -> Result<Option<u64>, ErasureError> {
+    ) -> Result<BTreeSet<u64>, ErasureError> {
         if users.is_empty() {
-            return Ok(None);
+            return Ok(BTreeSet::new());
         }
         let _permit = self.searches.acquire().await;
         let history = self.history(site, end)?;
         let keys = Vec::from_iter(users.iter().map(|user| IndexKey::user(site, *user)));
-        let state = (users, BTreeSet::new(), None);
-        let searched = history.search(&keys, state, |(users, visitors, key), row| {
+        let state = (users, BTreeSet::new(), BTreeSet::new());
+        let searched = history.search(&keys, state, |(users, visitors, user_keys), row| {
             if let Some(id) = row.user_id.map(str::as_bytes)
                 && visitors.len() <= ERASED_VISITORS_MAX
                 && users.contains(&subject_hash::user(id))
             {
-                *key = Some(subject_hash::key_of(id));
+                user_keys.insert(subject_hash::key_of(id));
                 let ids = row.visitor.into_iter().chain(row.visitor_previous);
                 visitors.extend(ids.map(|id| subject_hash::visitor(id.0)));
             }
         });
-        let (_, visitors, key) = searched.await?;
+        let (_, visitors, user_keys) = searched.await?;
         identity.visitors.extend(visitors);
-        Ok(key)
+        Ok(user_keys)
     }
 
     /// Returns a site's history up to an entry that this node has applied.

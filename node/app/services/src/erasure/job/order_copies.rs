@@ -13,7 +13,7 @@ use ringtail_runtime::spawn_background;
 use super::{ErasureError, ErasureJob, identity::ResolvedIdentity};
 
 impl ErasureJob {
-    /// Adds the other events of the subject's orders. An order that names another user is left to that user.
+    /// Adds the other events of the orders that the subject placed. An event that names another user is left to that user.
     pub(super) async fn add_order_copies(
         &self,
         identity: &mut ResolvedIdentity,
@@ -35,10 +35,10 @@ impl ErasureJob {
             let searched = snapshot
                 .view
                 .for_each_order(&snapshot.reader, &mut |ids, senders| {
-                    let others = senders.iter().filter(|it| !is_subject(it));
-                    if senders.iter().any(is_subject)
-                        && others.clone().all(|it| it.user_id.is_none())
-                    {
+                    let others = senders
+                        .iter()
+                        .filter(|it| it.user_id.is_none() && !is_subject(it));
+                    if senders.iter().any(|it| it.is_buyer && is_subject(it)) {
                         let of_ids = ids.iter().map(|id| {
                             hash_client_id(
                                 site,

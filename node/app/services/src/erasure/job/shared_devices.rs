@@ -1,116 +1,264 @@
-//! Divides the events of a device among its users, so that an erasure spares the others.
+//! Divides the visits of a device among its users, so that an erasure spares the others.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::ControlFlow,
+};
 
-use ringtail_archive::IndexKey;
-use ringtail_metadata::{DeviceSpan, Erasure, ErasureSubject};
-use ringtail_proto::{LogIndex, UnixMillis, is_placeholder_id, subject_hash};
+use ringtail_analytics::{SiteView, StateError};
+use ringtail_archive::{IndexKey, RowView};
+use ringtail_metadata::DeviceSpan;
+use ringtail_partition::ViewAt;
+use ringtail_proto::{LogIndex, RowReader, SiteId, UnixMillis, is_placeholder_id, subject_hash};
+use ringtail_runtime::spawn_background;
 
 use super::{ErasureError, ErasureJob, identity::ResolvedIdentity};
 
-/// How long a device stays with a user after their last event, unless another user appears.
-const STAY_MS_MIN: i64 = 30 * 60_000;
+/// The devices by the hash of their visitor id.
+type Devices = BTreeMap<u64, Device>;
 
-/// The time of each event of a device that names a user, and whether that user is the erased one.
-type UserEvents = BTreeSet<(i64, bool)>;
+#[derive(Default)]
+struct Device {
+    /// The times of all events, which show where visits end.
+    times: BTreeSet<i64>,
+    /// Each time at which a user was seen, with the key of that user.
+    sightings: BTreeSet<(i64, u64)>,
+    /// The keys of placeholder ids. The ledger has linked some of them before feature level 9.
+    placeholders: BTreeSet<u64>,
+}
 
 impl ErasureJob {
-    /// Replaces each visitor that has other users with the periods in which the erased user had it.
-    pub(super) async fn separate_shared_devices(
+    /// Adds the visitors that only the ledger links to the erased user, who has the keys `erased`. Then replaces each
+    /// visitor that has other users with the periods in which the erased user had it.
+    pub(super) async fn resolve_devices(
         &self,
         identity: &mut ResolvedIdentity,
-        erasure: &Erasure,
+        site: SiteId,
+        erased: BTreeSet<u64>,
         end: LogIndex,
     ) -> Result<(), ErasureError> {
-        let ErasureSubject::User(user) = erasure.subject else {
-            return Ok(());
-        };
         if identity.visitors.is_empty() {
             return Ok(());
         }
-        let keys = Vec::from_iter(
-            identity
-                .visitors
-                .iter()
-                .map(|visitor| IndexKey::visitor(erasure.site, *visitor)),
-        );
-        let devices = BTreeMap::from_iter(
-            identity
-                .visitors
-                .iter()
-                .map(|visitor| (*visitor, UserEvents::new())),
-        );
-        let mut users = identity.other_user_ids.clone();
-        users.insert(user);
-        let _permit = self.searches.acquire().await;
-        let history = self.history(erasure.site, end)?;
-        let searched = history.search(&keys, (devices, users), |(devices, users), row| {
-            let Some(id) = row.user_id.map(str::as_bytes) else {
-                return;
-            };
-            let is_erased = users.contains(&subject_hash::user(id));
-            for visitor in row.visitor.into_iter().chain(row.visitor_previous) {
-                if let Some(events) = devices.get_mut(&subject_hash::visitor(visitor.0))
-                    && (is_erased || !is_placeholder_id(id))
-                {
-                    events.insert((row.time.0, is_erased));
-                }
-            }
+        let generation = self.metadata.view().serving(site);
+        let snapshot: ViewAt<SiteView> = self.partitions.view(generation).await?;
+        let timeout_ms = snapshot.view.settings().visit_timeout_ms;
+        let (visitors, users) = (std::mem::take(&mut identity.visitors), erased.clone());
+        let read = spawn_background(move || {
+            read_ledger(&snapshot.view, &snapshot.reader, visitors, &users)
         });
-        for (visitor, events) in searched.await?.0 {
-            if events.iter().any(|(_, is_erased)| !is_erased) {
-                identity.visitors.remove(&visitor);
-                identity.shared_devices.extend(spans(visitor, &events));
+        let devices = read.await.map_err(|_| ErasureError::Stopping)??;
+        let keys = Vec::from_iter(
+            devices
+                .keys()
+                .map(|visitor| IndexKey::visitor(site, *visitor)),
+        );
+        let _permit = self.searches.acquire().await;
+        let history = self.history(site, end)?;
+        let devices = history.search(&keys, devices, add_row).await?;
+        for (visitor, device) in devices {
+            match device.spans(visitor, &erased, timeout_ms) {
+                Some(spans) => identity.shared_devices.extend(spans),
+                None => _ = identity.visitors.insert(visitor),
             }
         }
         Ok(())
     }
 }
 
-/// Returns the periods in which the erased user is the nearest one in time.
-fn spans(visitor: u64, events: &UserEvents) -> Vec<DeviceSpan> {
-    let (mut spans, mut from) = (Vec::new(), UnixMillis(i64::MIN));
-    let mut events = events.iter().copied().peekable();
-    while let Some((time_ms, is_erased)) = events.next() {
-        let until = UnixMillis(match events.peek().copied() {
-            Some((_, is_next_erased)) if is_next_erased == is_erased => continue,
-            Some((next_ms, _)) => time_ms
-                .midpoint(next_ms)
-                .max(time_ms + STAY_MS_MIN)
-                .min(next_ms - 1),
-            None => i64::MAX,
-        });
-        spans.extend(is_erased.then_some(DeviceSpan {
-            visitor,
-            from,
-            until,
-        }));
-        from = UnixMillis(until.0.saturating_add(1));
+/// Returns the given visitors and those that the ledger links to the erased user, with the sightings of all their users.
+fn read_ledger(
+    view: &SiteView,
+    rows: &dyn RowReader,
+    mut visitors: BTreeSet<u64>,
+    erased: &BTreeSet<u64>,
+) -> Result<Devices, StateError> {
+    view.for_each_user(rows, &mut |user, links| {
+        if erased.contains(&user) {
+            let links = links.iter().filter(|link| link.as_alias(user).is_none());
+            visitors.extend(links.map(|link| subject_hash::visitor(link.visitor)));
+        }
+        ControlFlow::Continue(())
+    })?;
+    let mut devices = Devices::from_iter(visitors.into_iter().map(|it| (it, Device::default())));
+    let mut linked = BTreeSet::new();
+    view.for_each_user(rows, &mut |user, links| {
+        for link in links.iter().filter(|link| link.as_alias(user).is_none()) {
+            if let Some(device) = devices.get_mut(&subject_hash::visitor(link.visitor)) {
+                device.add_sighting(link.first_ms, user);
+                device.add_sighting(link.last_ms, user);
+                linked.insert(link.visitor);
+            }
+        }
+        ControlFlow::Continue(())
+    })?;
+    for visitor in linked {
+        let device = devices.entry(subject_hash::visitor(visitor)).or_default();
+        for sighting in view.sightings(visitor, rows)? {
+            device.add_sighting(sighting.first_ms, sighting.user);
+            device.add_sighting(sighting.last_ms, sighting.user);
+        }
     }
-    spans
+    Ok(devices)
+}
+
+fn add_row(devices: &mut Devices, row: RowView<'_>) {
+    // The time of a summary is not a time at which its user had the device.
+    if row.flags.is_summary() {
+        return;
+    }
+    for visitor in row.visitor.into_iter().chain(row.visitor_previous) {
+        let Some(device) = devices.get_mut(&subject_hash::visitor(visitor.0)) else {
+            continue;
+        };
+        device.times.insert(row.time.0);
+        if let Some(id) = row.user_id.map(str::as_bytes) {
+            let user = subject_hash::key_of(id);
+            device.add_sighting(row.time.0, user);
+            device
+                .placeholders
+                .extend(is_placeholder_id(id).then_some(user));
+        }
+    }
+}
+
+impl Device {
+    fn add_sighting(&mut self, time_ms: i64, user: u64) {
+        self.times.insert(time_ms);
+        self.sightings.insert((time_ms, user));
+    }
+
+    /// Returns the periods in which the erased user had the device, or `None` if it has no other user.
+    fn spans(
+        &self,
+        visitor: u64,
+        erased: &BTreeSet<u64>,
+        timeout_ms: i64,
+    ) -> Option<Vec<DeviceSpan>> {
+        let sightings: BTreeSet<(i64, bool)> = self
+            .sightings
+            .iter()
+            .filter(|(_, user)| erased.contains(user) || !self.placeholders.contains(user))
+            .map(|(time_ms, user)| (*time_ms, erased.contains(user)))
+            .collect();
+        if sightings.iter().all(|(_, is_erased)| *is_erased) {
+            return None;
+        }
+        let (mut spans, mut from) = (Vec::new(), UnixMillis(i64::MIN));
+        let mut sightings = sightings.into_iter().peekable();
+        while let Some((time_ms, is_erased)) = sightings.next() {
+            let until = UnixMillis(match sightings.peek().copied() {
+                Some((_, is_next_erased)) if is_next_erased == is_erased => continue,
+                Some((next_ms, _)) => self.end_of_use(time_ms, next_ms, timeout_ms),
+                None => i64::MAX,
+            });
+            spans.extend(is_erased.then_some(DeviceSpan {
+                visitor,
+                from,
+                until,
+            }));
+            from = UnixMillis(until.0.saturating_add(1));
+        }
+        Some(spans)
+    }
+
+    /// Returns the last time that belongs to the user seen at `seen_ms`, if another user is seen at `next_ms`. As in reports,
+    /// a visit with both users is divided at the login, and any other visit belongs to the nearer user as a whole.
+    fn end_of_use(&self, seen_ms: i64, next_ms: i64, timeout_ms: i64) -> i64 {
+        let times = Vec::from_iter(self.times.range(seen_ms..=next_ms).copied());
+        let visits = times.chunk_by(|one, other| other - one <= timeout_ms);
+        let mut end_ms = seen_ms;
+        for (first_ms, last_ms) in visits.filter_map(|it| Some((*it.first()?, *it.last()?))) {
+            if first_ms > seen_ms && first_ms - seen_ms >= next_ms - last_ms {
+                return seen_ms
+                    .midpoint(next_ms)
+                    .max(end_ms + timeout_ms)
+                    .min(first_ms - 1);
+            }
+            end_ms = last_ms;
+        }
+        next_ms - 1
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use ringtail_archive::TableKind;
+    use ringtail_proto::{EventFlags, VisitorId};
+
     use super::*;
+
+    const fn minute(number: i64) -> i64 {
+        number * 60_000
+    }
+
+    fn row(number: i64, user_id: Option<&'static str>) -> RowView<'static> {
+        RowView {
+            table: TableKind::Events,
+            site: SiteId(1),
+            time: UnixMillis(minute(number)),
+            index: LogIndex(1),
+            visitor: Some(VisitorId(7)),
+            visitor_previous: None,
+            user_id,
+            import_source: None,
+            generation: None,
+            flags: EventFlags(0),
+        }
+    }
+
+    fn periods_of_ada(rows: impl IntoIterator<Item = RowView<'static>>) -> Vec<(i64, i64)> {
+        let visitor = subject_hash::visitor(7);
+        let mut devices = Devices::from([(visitor, Device::default())]);
+        for row in rows {
+            add_row(&mut devices, row);
+        }
+        let erased = BTreeSet::from([subject_hash::key_of(b"ada")]);
+        let spans = devices[&visitor]
+            .spans(visitor, &erased, minute(30))
+            .unwrap();
+        spans
+            .iter()
+            .map(|span| (span.from.0, span.until.0))
+            .collect()
+    }
 
     #[test]
     fn device_changes_hands_halfway_or_at_a_prompt_login() {
-        let minute = |number: i64| number * 60_000;
         let events = [
-            (0, true),
-            (10, true),
-            (210, false),
-            (215, true),
-            (220, false),
-        ]
-        .map(|(number, is_erased)| (minute(number), is_erased));
-        let periods = spans(1, &events.into())
-            .into_iter()
-            .map(|span| (span.from.0, span.until.0));
+            (0, "ada"),
+            (10, "ada"),
+            (210, "bob"),
+            (215, "ada"),
+            (220, "bob"),
+        ];
         assert_eq!(
-            Vec::from_iter(periods),
+            periods_of_ada(events.map(|(number, user)| row(number, Some(user)))),
             [(i64::MIN, minute(110)), (minute(215), minute(220) - 1)]
         );
+    }
+
+    #[test]
+    fn a_visit_belongs_to_one_user_as_a_whole() {
+        for (anonymous, until_ms) in [
+            (&[40, 60, 80, 100][..], minute(40) - 1),
+            (&[20, 40, 60, 80], minute(110)),
+            (&[40, 70], minute(100)),
+            (&[55, 80], minute(55) - 1),
+        ] {
+            let rows = anonymous.iter().map(|number| row(*number, None));
+            let logins = [row(0, Some("ada")), row(120, Some("bob"))];
+            assert_eq!(periods_of_ada(rows.chain(logins)), [(i64::MIN, until_ms)]);
+        }
+    }
+
+    #[test]
+    fn a_summary_is_not_a_sighting() {
+        let summary = RowView {
+            flags: EventFlags(EventFlags::SUMMARY),
+            ..row(500, Some("ada"))
+        };
+        let rows = [row(0, Some("ada")), row(120, Some("bob")), summary];
+        assert_eq!(periods_of_ada(rows), [(i64::MIN, minute(60))]);
     }
 }

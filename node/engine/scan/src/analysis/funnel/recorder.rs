@@ -47,9 +47,18 @@ pub(super) fn read_window(
     let (mut events, mut masks, mut chunks) = (Vec::new(), StepMasks::default(), Vec::new());
     let period = query.period.start..i64::MAX;
     window.for_each_visit(|visit| {
-        if let Some(stored) = matcher.match_stored(visit, &period, &mut masks) {
+        if visit.is_on_shared_device() {
+            visit.list_events(&period, &mut events)?;
+            for (person, own) in visit.events_by_person(&events) {
+                matcher.match_listed(visit, &own, &mut chunks);
+                recorder.record(visit, person, &mut chunks, own.len(), |index| {
+                    own.get(index).copied()
+                });
+            }
+        } else if let Some(stored) = matcher.match_stored(visit, &period, &mut masks) {
             recorder.record(
                 visit,
+                visit.person(),
                 std::slice::from_mut(&mut masks),
                 stored.len(),
                 |index| stored.get(index),
@@ -57,11 +66,11 @@ pub(super) fn read_window(
         } else {
             visit.list_events(&period, &mut events)?;
             matcher.match_listed(visit, &events, &mut chunks);
-            recorder.record(visit, &mut chunks, events.len(), |index| {
+            recorder.record(visit, visit.person(), &mut chunks, events.len(), |index| {
                 events.get(index).copied()
             });
         }
-        if recorder.records.visits.len() == BATCH_VISITS {
+        if recorder.records.visits.len() >= BATCH_VISITS {
             recorder.records.move_to(&mut bins);
         }
         Ok(())
@@ -83,16 +92,17 @@ struct Recorder<'a> {
 }
 
 impl Recorder<'_> {
-    /// Records a visit with `len` events. `event_at` returns `None` for engagement events.
+    /// Records the `len` events that a person has in a visit. `event_at` returns `None` for engagement events.
     #[inline(always)]
     fn record(
         &mut self,
         visit: &Visit<'_, '_>,
+        person: u64,
         chunks: &mut [StepMasks],
         len: usize,
         event_at: impl Fn(usize) -> Option<VisitEvent>,
     ) {
-        let (query, person) = (self.query, visit.person());
+        let query = self.query;
         let has_start = chunks.iter().any(|masks| masks.steps[0] != 0) & self.scope.search(visit);
         let spans_visits = query.within_ms.is_some();
         if !spans_visits && !has_start {
