@@ -89,6 +89,9 @@ impl EventFlags {
     /// The event is not from a sender. Retention wrote it, and its extras are a summary of expired data. The flag requires
     /// [`Feature::Summaries`](crate::Feature::Summaries).
     pub const SUMMARY: u32 = 1 << 13;
+    /// All nodes of the ring had feature level 10 when the event arrived. If it states an order with a key, a browser's copy
+    /// gets its properties and its user, and must agree with it to supply an earlier visit.
+    pub const KEYED_ORDERS: u32 = 1 << 14;
 
     /// Adds the flags that the rules of a generation set on all events. The rules of level 9 build on those of level 7,
     /// so they do not apply to older events.
@@ -108,6 +111,12 @@ impl EventFlags {
     #[must_use]
     pub const fn uses_order_records(self) -> bool {
         self.0 & Self::ORDER_RECORDS != 0
+    }
+
+    /// See [`Self::KEYED_ORDERS`].
+    #[must_use]
+    pub const fn uses_keyed_orders(self) -> bool {
+        self.uses_order_records() && self.0 & Self::KEYED_ORDERS != 0
     }
 
     /// See [`Self::SUMMARY`].

@@ -147,5 +147,8 @@ features! {
     10 => {
         /// Summaries of the expired visits and orders on which the kept days depend.
         Summaries,
+        /// Orders that keep the day, the properties and the buyer that a key has sent. See
+        /// [`EventFlags::KEYED_ORDERS`](crate::EventFlags::KEYED_ORDERS).
+        KeyedOrders,
     }
 }

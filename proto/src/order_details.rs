@@ -1,6 +1,6 @@
 //! The fields of an order besides its id, its amount and its items.
 
-use std::ops::Not;
+use std::{collections::BTreeMap, ops::Not};
 
 use serde::{Deserialize, Serialize};
 
@@ -52,6 +52,10 @@ pub struct OrderDetails {
     /// Whether the event may only supply the order's visit, because the site accepts sales only with a key.
     #[serde(skip_serializing_if = "Not::not")]
     pub is_visit_only: bool,
+    /// The event's properties. Only the ledger sets them, for each event with a key and
+    /// [`EventFlags::KEYED_ORDERS`](crate::EventFlags::KEYED_ORDERS).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keyed_properties: Option<BTreeMap<String, String>>,
 }
 
 /// The status of an order. If two statements have the same time, the later variant wins.

@@ -46,11 +46,13 @@ pub enum SiteRow {
     TimedIds(HourStart, LogIndex),
     /// The summaries of expired data, by the visitor id or the hash of the order id.
     Summaries(u64),
+    /// The user of an order whose visit is anonymous, by the key of the order's row.
+    Buyer(u64),
 }
 
 impl SiteRow {
     /// The key that sorts after all others.
-    pub const LAST: Self = Self::Summaries(u64::MAX);
+    pub const LAST: Self = Self::Buyer(u64::MAX);
 }
 
 /// An update or deletion of one row.

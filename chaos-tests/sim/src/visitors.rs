@@ -192,6 +192,7 @@ fn events(batch: &WorkloadBatch) -> Vec<Event> {
             EventFlags::EVENT_LISTS
                 | EventFlags::EXTRAS
                 | EventFlags::ORDER_RECORDS
+                | EventFlags::KEYED_ORDERS
                 | EventFlags::LASTING_VISITOR,
         ),
         dropped: None,

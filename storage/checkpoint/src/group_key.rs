@@ -32,6 +32,7 @@ const VISITOR: u8 = 16;
 const EXPIRED_SALES: u8 = 17;
 const TIMED_IDS: u8 = 18;
 const SUMMARIES: u8 = 19;
+const BUYER: u8 = 20;
 
 /// The key of one row of a group. Keys sort by kind, then by site and generation, then by the remaining fields. The
 /// site rows of all sites in a group are therefore adjacent, and so are all rollups of one site generation.
@@ -135,6 +136,7 @@ pub(crate) const fn kind_of(row: SiteRow) -> u8 {
         SiteRow::ExpiredSales(..) => EXPIRED_SALES,
         SiteRow::TimedIds(..) => TIMED_IDS,
         SiteRow::Summaries(..) => SUMMARIES,
+        SiteRow::Buyer(..) => BUYER,
     }
 }
 
@@ -175,6 +177,7 @@ pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
         VISITOR => Some((SiteRow::Visitor(u64::MIN), SiteRow::Visitor(u64::MAX))),
         EXPIRED_SALES => Some((SiteRow::ExpiredSales(FIRST), SiteRow::ExpiredSales(LAST))),
         SUMMARIES => Some((SiteRow::Summaries(u64::MIN), SiteRow::Summaries(u64::MAX))),
+        BUYER => Some((SiteRow::Buyer(u64::MIN), SiteRow::Buyer(u64::MAX))),
         TIMED_IDS => Some((
             SiteRow::TimedIds(FIRST, LogIndex(u64::MIN)),
             SiteRow::TimedIds(LAST, LogIndex(u64::MAX)),
@@ -206,7 +209,8 @@ fn put_row(bytes: &mut BytesMut, row: SiteRow) {
         SiteRow::Order(hash)
         | SiteRow::Person(hash)
         | SiteRow::Visitor(hash)
-        | SiteRow::Summaries(hash) => bytes.put_u64(hash),
+        | SiteRow::Summaries(hash)
+        | SiteRow::Buyer(hash) => bytes.put_u64(hash),
         SiteRow::ImportedTotals(date, number) => {
             put_hour(bytes, date);
             bytes.put_u64(number);
@@ -262,6 +266,7 @@ fn take_row(kind: u8, bytes: &mut &[u8]) -> Option<SiteRow> {
         VISITOR => SiteRow::Visitor(bytes.try_get_u64().ok()?),
         EXPIRED_SALES => SiteRow::ExpiredSales(take_hour(bytes)?),
         SUMMARIES => SiteRow::Summaries(bytes.try_get_u64().ok()?),
+        BUYER => SiteRow::Buyer(bytes.try_get_u64().ok()?),
         TIMED_IDS => SiteRow::TimedIds(take_hour(bytes)?, LogIndex(bytes.try_get_u64().ok()?)),
         _ => return None,
     })

@@ -64,6 +64,7 @@ fn is_deterministic(key: &GroupKey) -> bool {
                 | SiteRow::Visitor(_)
                 | SiteRow::ExpiredSales(_)
                 | SiteRow::Summaries(_)
+                | SiteRow::Buyer(_)
         )
     )
 }

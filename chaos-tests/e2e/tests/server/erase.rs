@@ -8,6 +8,7 @@ mod one_node;
 mod reports;
 pub(crate) mod retention;
 mod several_nodes;
+mod summaries;
 
 use reqwest::Method;
 use serde_json::{Value, json};

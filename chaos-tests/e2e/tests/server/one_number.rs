@@ -1,5 +1,6 @@
 //! Compares every surface with what happened in a generated shop, after shuffling, a kill, reprocessing and retention.
 
+mod people;
 mod shop;
 
 use std::collections::BTreeSet;
@@ -20,6 +21,9 @@ use crate::{
 };
 
 const SITE: &str = "shop.test";
+const PEOPLE_SQL: &str = "SELECT * FROM (SELECT count(DISTINCT person) AS of_visits FROM visits) v, \
+    (SELECT count(DISTINCT person) AS of_events FROM events WHERE visitor IS NOT NULL) e, \
+    (SELECT count(DISTINCT person) AS of_orders FROM orders) o";
 
 /// The numbers of the whole shop, and the surfaces that differ from them.
 struct Audit<'a> {
@@ -95,7 +99,7 @@ impl<'a> Audit<'a> {
         );
     }
 
-    /// Compares the totals that outlive retention, and the orders of the days that it keeps.
+    /// Compares the totals that outlive retention, and the orders and people of the days that it keeps.
     async fn totals(&mut self) {
         let metrics = [
             "visitors",
@@ -122,6 +126,19 @@ impl<'a> Audit<'a> {
             kept.map(|it| it.amount).sum(),
         ];
         self.compare("the last week", &found["results"][0]["metrics"], &expected);
+
+        let (earlier, kept): (Vec<_>, Vec<_>) =
+            self.shop.visits.iter().partition(|it| it.day < DAYS - 7);
+        let people = kept.iter().map(|it| &it.person);
+        let new = distinct(people.filter(|person| earlier.iter().all(|it| it.person != **person)));
+        let fields = json!({"metrics": ["visits"], "date_range": "7d", "filters": [["is", "visit:visitor_type", ["new"]]]});
+        let report = ask(self.node, "query", fields).await;
+        let cohorts = ask(self.node, "retention", json!({"date_range": "7d"})).await;
+        let found = json!([
+            report["results"][0]["metrics"][0],
+            cohorts["total"]["people"]
+        ]);
+        self.compare("the new people of the last week", &found, &[new, new]);
     }
 
     fn compare(&mut self, surface: &str, found: &Value, expected: &[i64]) {
@@ -213,7 +230,7 @@ impl<'a> Audit<'a> {
         self.compare(
             "the Data API",
             &found["rows"][0]["metricValues"],
-            &[visitors, visits, orders, gross, net, gross],
+            &[people, visits, orders, gross, net, gross],
         );
     }
 
@@ -297,8 +314,10 @@ impl<'a> Audit<'a> {
             .filter(|it| it.last_click.is_some())
             .map(|it| it.amount)
             .sum();
+        let buyers = distinct(shop.orders.iter().map(|it| &it.person));
         let client = sql::connect(node, &node.token()).await;
         for (statement, expected) in [
+            (PEOPLE_SQL, [self.people, self.people, buyers]),
             (
                 "SELECT count(DISTINCT visitor), count(*), sum(revenue) FROM visits",
                 [visitors, visits, online],
@@ -341,10 +360,12 @@ impl<'a> Audit<'a> {
                 .iter()
                 .filter_map(|it| it["counted_visitor"].as_str()),
         );
+        let in_visits = events.iter().filter(|it| it["counted_visitor"].is_string());
+        let people = distinct(in_visits.map(|it| it["counted_person"].as_str()));
         self.compare(
             "the export",
-            &json!([visitors, amounts.len(), amounts.iter().sum::<f64>()]),
-            &[self.visitors, self.orders, self.gross],
+            &json!([visitors, people, amounts.len(), amounts.iter().sum::<f64>()]),
+            &[self.visitors, self.people, self.orders, self.gross],
         );
     }
 

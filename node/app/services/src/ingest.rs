@@ -192,6 +192,7 @@ pub(crate) fn mark_rules(events: &mut [Event], metadata_view: &MetadataView) {
         (Feature::EventLists, EventFlags::EVENT_LISTS),
         (Feature::Extras, EventFlags::EXTRAS),
         (Feature::OrderRecords, EventFlags::ORDER_RECORDS),
+        (Feature::KeyedOrders, EventFlags::KEYED_ORDERS),
     ];
     let enabled = rules
         .into_iter()

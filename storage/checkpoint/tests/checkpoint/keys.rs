@@ -76,6 +76,7 @@ fn any_key() -> impl Strategy<Value = GroupKey> {
         any::<u64>().prop_map(SiteRow::Person),
         any::<u64>().prop_map(SiteRow::Visitor),
         any::<u64>().prop_map(SiteRow::Summaries),
+        any::<u64>().prop_map(SiteRow::Buyer),
         hour().prop_map(SiteRow::ExpiredSales),
         (hour(), any::<u64>()).prop_map(|(hour, index)| SiteRow::TimedIds(hour, LogIndex(index))),
         (hour(), any::<u64>()).prop_map(|(date, number)| SiteRow::ImportedTotals(date, number)),

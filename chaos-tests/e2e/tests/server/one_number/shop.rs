@@ -15,6 +15,7 @@ pub(super) const DOLLARS_PER_EURO: i64 = 2;
 const CSV_HEADER: &str = "order_id,date,status,total,currency,refunded_amount\n";
 
 pub(super) struct Visit {
+    pub(super) day: i64,
     pub(super) device: String,
     pub(super) person: String,
     pub(super) is_bounce: bool,
@@ -130,6 +131,7 @@ impl Shop {
     fn visit(&mut self, scene: &Scene, story: Story) {
         let click = |source| json!({"url": format!("https://shop.test/?utm_source={source}")});
         self.visits.push(Visit {
+            day: scene.day,
             device: scene.device.clone(),
             person: scene.person.clone(),
             is_bounce: story == Story::Bounce,

@@ -5,14 +5,16 @@ use std::{collections::BTreeSet, ops::ControlFlow};
 use ringtail_proto::{EventId, HourStart, OrderDetails, RowReader, SiteRow, UnixMillis, VisitorId};
 
 use super::{
-    CopyStatus, Sale, SenderKind, Sighting, VisitorLink, order_ids::namesake_id, order_mark,
-    sales_row,
+    BUYER_ROWS, CopyStatus, Sale, SenderKind, Sighting, VisitorLink,
+    order::{Order, OrderEvent},
+    order_ids::namesake_id,
+    order_mark, sales_row,
 };
-use crate::{SiteView, StateError};
+use crate::{SiteView, StateError, id_hash::IdMap};
 
 impl SiteView {
     /// Visits the key of each user with its links, in no particular order, until `each` breaks. A user occurs
-    /// again for each link that remains only in a summary.
+    /// again for each link that comes from an order or a summary.
     ///
     /// # Errors
     ///
@@ -22,18 +24,39 @@ impl SiteView {
         rows: &dyn RowReader,
         each: &mut dyn FnMut(u64, &[VisitorLink]) -> ControlFlow<()>,
     ) -> Result<(), StateError> {
+        let (mut buyers, mut expired) = (IdMap::<_, Vec<_>>::default(), Vec::new());
+        let mut add = |found: Option<(u64, VisitorLink)>| {
+            match found {
+                Some((user, link)) if link.is_of_buyer() => {
+                    buyers.entry(link.visitor).or_default().push((user, link))
+                }
+                _ => expired.extend(found),
+            }
+            ControlFlow::Continue(())
+        };
+        self.ledger
+            .buyers
+            .for_each(BUYER_ROWS, rows, &mut |_, buyer| add(*buyer))?;
+        self.for_each_history(rows, &mut |_, history| add(history.user.zip(history.link)))?;
+        // A device's own users take precedence, because a server may know the same people under other ids.
         let mut flow = ControlFlow::Continue(());
         self.ledger.for_each_person(rows, &mut |key, person| {
+            for link in &person.links {
+                buyers.remove(&link.visitor);
+            }
             flow = each(key, &person.links);
             flow
         })?;
-        self.for_each_history(
-            rows,
-            &mut |_, history| match history.user.zip(history.link) {
-                Some((user, link)) if flow.is_continue() => each(user, &[link]),
-                _ => flow,
-            },
-        )
+        for (_, link) in &expired {
+            buyers.remove(&link.visitor);
+        }
+        for (user, link) in expired.into_iter().chain(buyers.into_values().flatten()) {
+            if flow.is_break() {
+                break;
+            }
+            flow = each(user, &[link]);
+        }
+        Ok(())
     }
 
     /// Returns the UTC hours that overlap `first..=last` and may have orders or refunds.
@@ -132,11 +155,13 @@ impl SiteView {
             (SiteRow::Order(u64::MIN), SiteRow::Order(u64::MAX)),
             rows,
             &mut |_, order| {
+                let of_buyer = buyer_events(order);
                 let senders = order.events().map(|event| OrderSender {
                     visitor: VisitorId(event.visitor),
                     user_id: Some(&*event.user_id).filter(|id| !id.is_empty()),
                     time: UnixMillis(event.time_ms),
                     is_anonymous: event.sender == SenderKind::Anonymous,
+                    is_buyer: of_buyer.contains(&event),
                 });
                 let ids = order.ids().map(String::as_str).chain([order.stored_id()]);
                 each(&Vec::from_iter(ids), &Vec::from_iter(senders));
@@ -177,4 +202,37 @@ pub struct OrderSender<'a> {
     pub time: UnixMillis,
     /// Whether the visitor id was derived from the order id.
     pub is_anonymous: bool,
+    /// Whether the identifiers are known to be those of the buyer. Anyone can send a further copy or a refund without a key.
+    pub is_buyer: bool,
+}
+
+/// Returns the events that identify the buyer of an order.
+fn buyer_events(order: &Order) -> Vec<&OrderEvent> {
+    let origin = order.copy_statuses().first().map(|(copy, _)| *copy);
+    let is_origin = |event: &OrderEvent| Some(event.origin()) == origin;
+    let has_key = order.events().any(|it| it.is_trusted);
+    let mut events = Vec::from_iter(order.events());
+    events.sort_by_key(|it| (!it.is_trusted, !is_origin(it)));
+    let user_id = match order.placed() {
+        Some(sale) => sale.user_id,
+        // Reports have no buyer for a cancelled or expired order.
+        None => events
+            .iter()
+            .find(|it| !it.user_id.is_empty() && (it.is_trusted || is_origin(it) || !has_key))
+            .map(|it| it.user_id.clone())
+            .unwrap_or_default(),
+    };
+    let main = events.iter().copied().find(|it| {
+        if user_id.is_empty() {
+            origin.is_none() || is_origin(it)
+        } else {
+            it.user_id == user_id
+        }
+    });
+    // Unless a key has named the user, the visitors that came with a key are the buyer too.
+    let keyed_user_id = main
+        .filter(|it| it.is_trusted)
+        .map_or("", |it| it.user_id.as_str());
+    events.retain(|it| Some(*it) == main || it.is_trusted && it.user_id == keyed_user_id);
+    events
 }

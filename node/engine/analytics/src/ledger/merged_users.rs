@@ -5,8 +5,9 @@
 
 use std::{collections::BTreeSet, ops::ControlFlow};
 
-use ringtail_proto::{RowReader, SiteRow};
+use ringtail_proto::RowReader;
 
+use super::VisitorLink;
 use crate::{
     SiteView, StateError,
     id_hash::{IdMap, IdSet},
@@ -41,11 +42,13 @@ impl MergedUsers {
         rows: &dyn RowReader,
     ) -> Result<Self, StateError> {
         aliases.sort_unstable();
-        let mut verified_earlier = IdSet::default();
-        if aliases.iter().any(|alias| alias.is_unverified) {
-            view.for_each_history(rows, &mut |_, history| {
-                let is_verified = history.link.is_some_and(|link| link.is_verified());
-                verified_earlier.extend(history.user.filter(|_| is_verified));
+        let unverified = aliases.iter().filter(|alias| alias.is_unverified);
+        let mut replaceable: IdSet<u64> = unverified.map(|alias| alias.former).collect();
+        if !replaceable.is_empty() {
+            view.for_each_user(rows, &mut |user, links| {
+                if links.iter().any(VisitorLink::is_verified) {
+                    replaceable.remove(&user);
+                }
                 ControlFlow::Continue(())
             })?;
         }
@@ -56,11 +59,7 @@ impl MergedUsers {
             if alias.former == user || merged.replacements.contains_key(&alias.former) {
                 continue;
             }
-            let row = SiteRow::Person(alias.former);
-            let is_rejected = alias.is_unverified
-                && (verified_earlier.contains(&alias.former)
-                    || view.ledger.people.get(row, rows)?.is_verified());
-            if !is_rejected {
+            if !alias.is_unverified || replaceable.contains(&alias.former) {
                 merged.replacements.insert(alias.former, user);
             }
         }

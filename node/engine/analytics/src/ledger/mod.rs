@@ -58,6 +58,10 @@ pub(crate) const LEDGER_ROWS: (SiteRow, SiteRow) = (
     SiteRow::ExpiredSales(HourStart(i64::MAX)),
 );
 
+/// The first and the last key of the rows with buyers.
+pub(crate) const BUYER_ROWS: (SiteRow, SiteRow) =
+    (SiteRow::Buyer(u64::MIN), SiteRow::Buyer(u64::MAX));
+
 /// The sales of one hour, by the key of their order.
 type SalesHour = BTreeMap<u64, Arc<[Sale]>>;
 
@@ -67,6 +71,8 @@ pub(crate) struct Ledger {
     orders: Table<Order>,
     /// Derived from the orders, so that a report reads a period sequentially.
     sales: Table<SalesHour>,
+    /// Also derived from the orders: the key of the user, and the link to the visitor who supplies the visit.
+    buyers: Table<Option<(u64, VisitorLink)>>,
     people: Table<Person>,
     visitors: Table<Visitor>,
     expired: Table<ExpiredSales>,
@@ -112,9 +118,12 @@ impl Ledger {
         change: impl FnOnce(&mut Order) -> T,
     ) -> Result<T, StateError> {
         let order = self.orders.get_mut(SiteRow::Order(key), rows)?;
-        let before = sales_by_row(order);
+        let (before, buyer_before) = (sales_by_row(order), order.buyer_link());
         let result = change(order);
-        let after = sales_by_row(order);
+        let (after, buyer) = (sales_by_row(order), order.buyer_link());
+        if buyer != buyer_before {
+            self.buyers.set(SiteRow::Buyer(key), buyer);
+        }
         for row in before.keys().filter(|row| !after.contains_key(row)) {
             self.sales.get_mut(*row, rows)?.remove(&key);
         }
@@ -243,6 +252,7 @@ impl Ledger {
     fn unsaved_rows(&self) -> usize {
         self.orders.unsaved_rows()
             + self.sales.unsaved_rows()
+            + self.buyers.unsaved_rows()
             + self.people.unsaved_rows()
             + self.visitors.unsaved_rows()
             + self.expired.unsaved_rows()
@@ -269,6 +279,7 @@ impl Ledger {
         if ledger.unsaved_rows() > 0 {
             writes.extend(ledger.orders.writes());
             writes.extend(ledger.sales.writes());
+            writes.extend(ledger.buyers.writes());
             writes.extend(ledger.people.writes());
             writes.extend(ledger.visitors.writes());
             writes.extend(ledger.expired.writes());

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use ringtail_proto::{EventItem, EventRate, OrderDetails, Revenue, UnixMillis, Verdict, VisitorId};
 use serde::{Deserialize, Serialize};
 
-use super::{Sale, SaleOrigin};
+use super::{Sale, SaleOrigin, VisitorLink};
 use expiry::ExpiredOrder;
 pub(super) use expiry::{KeptRefunds, expired_id};
 pub use record::CopyStatus;
@@ -296,6 +296,11 @@ impl Order {
             Some(record) => record.placed(),
             None => self.merged_copies(),
         }
+    }
+
+    /// Returns the user that a key has stated and the link to the order's visitor, if that visitor's copy names no user.
+    pub(super) fn buyer_link(&self) -> Option<(u64, VisitorLink)> {
+        self.record.as_ref()?.buyer_link()
     }
 
     /// Returns the coupon, the discount, the tax and the shipping.

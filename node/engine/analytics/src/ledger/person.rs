@@ -68,6 +68,8 @@ enum LinkKind {
     Doubtful,
     /// The link names an id that the user had before, and not a visitor.
     FormerUser,
+    /// The visitor sent a copy of the user's order. The link is not in the user's row, and requires feature level 10.
+    Buyer,
 }
 
 /// How far an event that names a user is believed.
@@ -132,6 +134,7 @@ impl TryFrom<u8> for LinkClass {
             2 => LinkKind::Device,
             3 => LinkKind::Doubtful,
             4 => LinkKind::FormerUser,
+            5 => LinkKind::Buyer,
             _ => return Err("unknown kind of link"),
         };
         Ok(Self {
@@ -160,6 +163,15 @@ impl VisitorLink {
         }
     }
 
+    /// Creates the link to a visitor who sent a copy of the user's order.
+    pub(super) fn of_buyer(visitor: u64, time_ms: i64) -> Self {
+        Self::new(visitor, LinkKind::Buyer, LinkTrust::Verified, time_ms)
+    }
+
+    pub(super) fn is_of_buyer(&self) -> bool {
+        self.class.kind == LinkKind::Buyer
+    }
+
     /// Returns true if an event with a key may have made the link.
     pub(super) const fn is_verified(&self) -> bool {
         !self.class.is_unverified
@@ -181,7 +193,7 @@ impl VisitorLink {
         let (before, after) = match self.class.kind {
             LinkKind::Daily => DAILY_JOIN_DAYS,
             LinkKind::Lasting | LinkKind::Device => LASTING_JOIN_DAYS,
-            LinkKind::Doubtful | LinkKind::FormerUser => return 0..0,
+            LinkKind::Doubtful | LinkKind::FormerUser | LinkKind::Buyer => return 0..0,
         };
         (self.first_ms.div_euclid(DAY_MS) - before) * DAY_MS
             ..(self.last_ms.div_euclid(DAY_MS) + after + 1) * DAY_MS
@@ -267,11 +279,6 @@ impl Person {
         }
     }
 
-    /// Returns true if an event with a key may have named the user.
-    pub(super) fn is_verified(&self) -> bool {
-        self.links.iter().any(VisitorLink::is_verified)
-    }
-
     /// Records an event without a device, and adds its joins.
     pub(crate) fn add_event_without_device(&mut self, mut event: UserEvent, joins: &mut Vec<Join>) {
         let position = self
@@ -336,11 +343,12 @@ mod tests {
             (LinkKind::Device, LinkTrust::Unverified, 18),
             (LinkKind::Doubtful, LinkTrust::Doubtful, 19),
             (LinkKind::FormerUser, LinkTrust::Verified, 4),
+            (LinkKind::Buyer, LinkTrust::Verified, 5),
         ] {
             let (link, row) = (VisitorLink::new(7, kind, trust, 0), [7, code, 0, 0]);
             assert_eq!(postcard::to_extend(&link, Vec::new()).unwrap(), row);
             assert_eq!(postcard::from_bytes(&row), Ok(link));
         }
-        assert!(postcard::from_bytes::<VisitorLink>(&[7, 5, 0, 0]).is_err());
+        assert!(postcard::from_bytes::<VisitorLink>(&[7, 6, 0, 0]).is_err());
     }
 }

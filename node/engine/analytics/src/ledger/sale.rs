@@ -1,6 +1,6 @@
 //! Orders and refunds as reports read them, and their conversion to the reporting currency.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use ringtail_proto::{
     CurrencyCode, EventItem, EventRate, ExchangeRate, RateTable, Revenue, UnixMillis, VisitorId,
@@ -35,6 +35,9 @@ pub struct Sale {
     pub(super) rate: Option<EventRate>,
     /// The time whose rate applies if the sender supplied none.
     pub(super) rate_time: UnixMillis,
+    /// In the [status](super::CopyStatus) of a copy without a key, the properties that take precedence over the copy's own.
+    #[serde(skip)]
+    pub keyed_properties: BTreeMap<String, String>,
 }
 
 /// The event that represents an order in a visit.

@@ -9,6 +9,8 @@ const EVENT_LISTS_VERSION: u8 = 2;
 const FIXED_ZONE_VERSION: u8 = 3;
 /// The version of a rule set of level 9. Its trailer is followed by whether the zone is fixed.
 const ORDER_RECORDS_VERSION: u8 = 4;
+/// The version of a rule set of level 10, which has the layout of the previous one.
+const KEYED_ORDERS_VERSION: u8 = 5;
 
 /// The trailer: whether sales keep the source of the previous visit, and [`RuleSet::uses_event_lists`].
 type Trailer = (Option<bool>, bool);
@@ -26,7 +28,11 @@ impl RuleSet {
         let bytes = match trailer {
             trailer if self.uses_order_records => postcard::to_extend(
                 &(self, trailer, self.settings.is_zone_fixed),
-                vec![ORDER_RECORDS_VERSION],
+                vec![if self.uses_keyed_orders {
+                    KEYED_ORDERS_VERSION
+                } else {
+                    ORDER_RECORDS_VERSION
+                }],
             ),
             trailer if self.settings.is_zone_fixed => {
                 postcard::to_extend(&(self, trailer), vec![FIXED_ZONE_VERSION])
@@ -63,13 +69,7 @@ impl RuleSet {
             None => Err(RuleSetError::Malformed {
                 message: "it is empty".to_owned(),
             }),
-            Some((
-                version @ (&VERSION
-                | &EVENT_LISTS_VERSION
-                | &FIXED_ZONE_VERSION
-                | &ORDER_RECORDS_VERSION),
-                body,
-            )) => {
+            Some((version @ &(VERSION..=KEYED_ORDERS_VERSION), body)) => {
                 let (mut rules, mut rest): (Self, _) =
                     postcard::take_from_bytes(body).map_err(malformed)?;
                 rules.settings.is_zone_fixed = *version == FIXED_ZONE_VERSION;
@@ -79,7 +79,8 @@ impl RuleSet {
                     (rules.settings.keeps_source, rules.uses_event_lists) = trailer;
                     rest = end;
                 }
-                if *version == ORDER_RECORDS_VERSION {
+                rules.uses_keyed_orders = *version == KEYED_ORDERS_VERSION;
+                if *version >= ORDER_RECORDS_VERSION {
                     rules.uses_order_records = true;
                     (rules.settings.is_zone_fixed, rest) =
                         postcard::take_from_bytes(rest).map_err(malformed)?;
@@ -97,7 +98,7 @@ impl RuleSet {
             }),
             Some((found, _)) => Err(RuleSetError::Newer {
                 found: *found,
-                known: ORDER_RECORDS_VERSION,
+                known: KEYED_ORDERS_VERSION,
             }),
         }
     }

@@ -87,7 +87,9 @@ impl CompiledRules {
                 .transpose()?,
             subjects: ExcludedSubjects::compile(&rules.exclusions)?,
             rewrite_settings: rules.settings.clone(),
-            flags: if rules.uses_order_records {
+            flags: if rules.uses_keyed_orders {
+                EventFlags::EVENT_LISTS | EventFlags::ORDER_RECORDS | EventFlags::KEYED_ORDERS
+            } else if rules.uses_order_records {
                 EventFlags::EVENT_LISTS | EventFlags::ORDER_RECORDS
             } else if rules.uses_event_lists {
                 EventFlags::EVENT_LISTS

@@ -34,6 +34,9 @@ pub struct RuleSet {
     /// Whether all events since level 7 are counted as with [`EventFlags::ORDER_RECORDS`]. It is encoded in the version byte.
     #[serde(skip)]
     pub uses_order_records: bool,
+    /// Whether those events are also counted as with [`EventFlags::KEYED_ORDERS`]. It is encoded in the version byte.
+    #[serde(skip)]
+    pub uses_keyed_orders: bool,
 }
 
 /// Rules that detect bots by the raw user agent, of which at most 512 bytes are stored.

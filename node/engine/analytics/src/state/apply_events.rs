@@ -246,6 +246,7 @@ impl SiteState {
                 event.kind,
                 &mut event.name,
                 &mut event.details,
+                &self.settings,
                 &mut self.interner,
             );
         }

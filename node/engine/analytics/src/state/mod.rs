@@ -15,6 +15,7 @@ mod hour_sums;
 mod imports;
 mod journal;
 mod kept_sources;
+mod keyed_properties;
 mod late_merge;
 mod load;
 mod memory;

@@ -9,10 +9,14 @@ use ringtail_proto::{
 };
 
 use super::{
-    error::StateError, event_fields::EventFields, hour_cache::HourCache, site_state::SiteState,
+    error::StateError,
+    event_fields::EventFields,
+    hour_cache::HourCache,
+    keyed_properties::{with_keyed_properties, with_own_properties},
+    site_state::SiteState,
 };
 use crate::{
-    Money, Sale, SaleOrigin, ValueId,
+    AppliedSettings, Money, Sale, SaleOrigin, ValueId,
     interner::Interner,
     ledger::{CopyStatus, OrderEvent, OrderInput, SenderKind, Statement, key_of, order_mark},
     visit::{
@@ -126,7 +130,20 @@ impl SiteState {
             details.as_ref()?;
             (event.amount, event.rate, event.items) = (None, None, Vec::new());
         }
-        let details = details.unwrap_or_default();
+        let mut details = details.unwrap_or_default();
+        let is_protected = extras.trusted && EventFlags(fields.flags).uses_keyed_orders();
+        details.keyed_properties = is_protected.then(|| {
+            let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
+            // A duplicate key counts with its first value.
+            let properties = fields
+                .properties
+                .iter()
+                .rev()
+                .filter(|_| role == EventRole::Order);
+            properties
+                .map(|&(key, value)| (text(key), text(value)))
+                .collect()
+        });
         let is_from_file =
             EventFlags(fields.flags).is_from_event_file() && !details.document.is_empty();
         let statement = Statement {
@@ -186,7 +203,13 @@ impl SiteState {
         let old = *run.segment(hour)?.list.events().iter().find(is_origin)?;
         let (segment, mut new) = (run.segment_mut(hour)?, old);
         if segment.sums.is_none() {
-            update.apply(new.kind, &mut new.name, &mut new.details, interner);
+            update.apply(
+                new.kind,
+                &mut new.name,
+                &mut new.details,
+                &self.settings,
+                interner,
+            );
         } else {
             // The sums of a segment with too many events to list cannot be reduced, so the event keeps its revenue.
             new.details = interner.change_details(new.details, |details| match update.status {
@@ -238,12 +261,13 @@ fn with_order(details: ValueId, order: &Sale, interner: &mut Interner) -> ValueI
 }
 
 impl CopyChange {
-    /// Gives an event the name, the goals and the revenue of its status. A page view keeps its name and its goals.
+    /// Gives an event the name, goals, properties and revenue of its status. A page view keeps its name and its goals.
     pub(super) fn apply(
         &self,
         kind: EventKind,
         name: &mut ValueId,
         details: &mut ValueId,
+        settings: &AppliedSettings,
         interner: &mut Interner,
     ) {
         *details = interner.change_details(*details, |details| {
@@ -262,7 +286,9 @@ impl CopyChange {
                 details.remove(kind);
             }
         });
+        *details = with_own_properties(*details, interner);
         if let CopyStatus::Order(order) = &self.status {
+            *details = with_keyed_properties(*details, &order.keyed_properties, settings, interner);
             *details = with_order(*details, order, interner);
             return;
         }

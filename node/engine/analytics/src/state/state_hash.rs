@@ -8,7 +8,7 @@ use ringtail_proto::{HourStart, RowReader, SiteRow};
 use super::{RowChanges, error::StateError, site_state::SiteState};
 use crate::{
     REMAINDER, ValueId, Values,
-    ledger::{LEDGER_ROWS, SUMMARY_ROWS},
+    ledger::{BUYER_ROWS, LEDGER_ROWS, SUMMARY_ROWS},
     rows::{stored_hour::StoredHour, stored_row::rows_of_run},
     visit::{hit_sum::HitKind, remap::Remap},
 };
@@ -123,6 +123,7 @@ fn visit_stored(
         ),
         LEDGER_ROWS,
         SUMMARY_ROWS,
+        BUYER_ROWS,
     ] {
         rows.range(from, to, &mut |row, bytes| {
             let Err(error) = visit_row(row, &bytes, expired_before, visit) else {
@@ -155,6 +156,7 @@ fn visit_row(
         | SiteRow::Person(_)
         | SiteRow::Visitor(_)
         | SiteRow::Summaries(_)
+        | SiteRow::Buyer(_)
         | SiteRow::ExpiredSales(_) => {
             visit(Item::Totals(hash_of(&[bytes])));
         }

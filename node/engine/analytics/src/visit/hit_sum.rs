@@ -41,6 +41,8 @@ impl HitKind {
     pub const FORMER_NAME: Self = Self(76);
     /// A goal that such a copy met.
     pub(crate) const FORMER_GOAL: Self = Self(77);
+    /// The properties of a copy of an order before it got those that a key has sent.
+    pub(crate) const FORMER_PROPERTIES: Self = Self(78);
 
     pub(crate) const fn has_cells(self) -> bool {
         self.0 < Self::UNCOUNTED.0

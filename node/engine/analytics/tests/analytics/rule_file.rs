@@ -68,6 +68,7 @@ fn file_is_parsed_into_the_expected_rule_set() {
     let expect = RuleSet {
         uses_event_lists: false,
         uses_order_records: false,
+        uses_keyed_orders: false,
         from: None,
         bots: Some(BotRules {
             are: vec![

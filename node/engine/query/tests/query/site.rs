@@ -12,7 +12,7 @@ use std::{
 
 use bytes::Bytes;
 use jiff::{Timestamp, tz::TimeZone};
-use ringtail_analytics::{HOUR_MS, SiteState, roll_up};
+use ringtail_analytics::{HOUR_MS, SiteState, Summary, roll_up};
 use ringtail_api_model::AnalysisKind;
 use ringtail_proto::{
     Acquisition, ClientInfo, CurrencyCode, Event, EventExtras, EventFlags, EventId, Generation,
@@ -45,7 +45,7 @@ pub(crate) struct TestSite {
 /// One event of a visitor.
 #[derive(Clone, Debug)]
 pub(crate) struct Hit {
-    time: UnixMillis,
+    pub(crate) time: UnixMillis,
     visitor: u64,
     page: String,
     name: &'static str,
@@ -152,7 +152,7 @@ impl Hit {
     }
 
     pub(crate) fn with_order_records(mut self) -> Self {
-        self.flags |= EventFlags::EXTRAS | EventFlags::ORDER_RECORDS;
+        self.flags |= EventFlags::EXTRAS | EventFlags::ORDER_RECORDS | EventFlags::KEYED_ORDERS;
         self
     }
 
@@ -354,25 +354,57 @@ impl TestSite {
     pub(crate) fn send(&mut self, hits: &[Hit]) {
         let mut hits: Vec<&Hit> = hits.iter().collect();
         hits.sort_by_key(|hit| hit.time);
-        let mut leader_time = self.state.view().leader_time();
         for hit in hits {
-            self.index += 1;
-            let events = [hit.event(self.index)];
-            let mut writer = BatchWriter::new();
-            writer.add(SiteId(7), &events, None);
-            let batch = writer.finish();
-            leader_time = leader_time.max(hit.time);
-            self.state
-                .apply_events(
-                    LogIndex(self.index),
-                    leader_time,
-                    &batch,
-                    &batch.sites[0],
-                    &self.rows,
-                )
-                .unwrap();
+            self.apply(&[hit.event(self.index + 1)], hit.time);
             self.now = self.now.max(hit.time);
         }
+    }
+
+    fn apply(&mut self, events: &[Event], time: UnixMillis) {
+        self.index += 1;
+        let mut writer = BatchWriter::new();
+        writer.add(SiteId(7), events, None);
+        let batch = writer.finish();
+        self.state
+            .apply_events(
+                LogIndex(self.index),
+                time,
+                &batch,
+                &batch.sites[0],
+                &self.rows,
+            )
+            .unwrap();
+    }
+
+    /// Stores and returns the summaries of the days before an instant.
+    pub(crate) fn summarize(&mut self, before: &str) -> Vec<Summary> {
+        self.checkpoint();
+        let replica = ReplicaView {
+            source: &self.state.view(),
+            rows: &self.rows,
+            position: self.position(),
+        };
+        let summaries = self
+            .reports
+            .summarize(&self.info, replica, millis(before), &|| false)
+            .unwrap();
+        self.store(&summaries);
+        summaries
+    }
+
+    pub(crate) fn store(&mut self, summaries: &[Summary]) {
+        for summary in summaries {
+            self.apply(&[summary.to_event()], self.now);
+        }
+    }
+
+    /// Returns the number of rows with summaries.
+    pub(crate) fn summary_rows(&self) -> usize {
+        self.rows
+            .rows
+            .keys()
+            .filter(|row| matches!(row, SiteRow::Summaries(_)))
+            .count()
     }
 
     /// Writes rollups for all hours that are no longer hot and for all completed days and months.

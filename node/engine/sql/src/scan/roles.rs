@@ -7,11 +7,12 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use datafusion::arrow::{
     array::{
-        Array as _, AsArray as _, BooleanBufferBuilder, Int32DictionaryArray, Int64Array,
-        RecordBatch, StringViewArray,
+        Array as _, ArrayRef, AsArray as _, BooleanBufferBuilder, Int32DictionaryArray, Int64Array,
+        MapArray, MapBuilder, RecordBatch, StringBuilder, StringViewArray,
     },
     buffer::BooleanBuffer,
-    datatypes::{Int64Type, UInt32Type, UInt64Type},
+    compute::cast,
+    datatypes::{DataType, Int64Type, UInt32Type, UInt64Type},
 };
 use ringtail_analytics::{CopyStatus, Sale, SiteView};
 use ringtail_partition::ViewAt;
@@ -29,8 +30,9 @@ use crate::{
 };
 
 /// The SQL columns in which a copy of an order can differ from the stored event.
-const LEDGER_COLUMNS: [&str; 5] = [
+const LEDGER_COLUMNS: [&str; 6] = [
     "name",
+    "props",
     "revenue",
     "currency",
     "total_revenue",
@@ -204,7 +206,7 @@ fn with_reported_revenue(
     )?)
 }
 
-/// Replaces the revenue of the copies, and renames the repeats that are not page views.
+/// Replaces the revenue and the properties of the copies, and renames the repeats that are not page views.
 fn with_copies(batch: &RecordBatch, copies: &BTreeMap<usize, CopyStatus>) -> Result<RecordBatch> {
     let (schema, mut columns) = (batch.schema(), batch.columns().to_vec());
     for (field, column) in schema.fields().iter().zip(&mut columns) {
@@ -234,10 +236,47 @@ fn with_copies(batch: &RecordBatch, copies: &BTreeMap<usize, CopyStatus>) -> Res
                 });
                 Arc::new(names.collect::<Int32DictionaryArray>())
             }
+            "props"
+                if copies
+                    .values()
+                    .filter_map(order_of)
+                    .any(|it| !it.keyed_properties.is_empty()) =>
+            {
+                with_keyed_properties(column.as_map(), copies)?
+            }
             _ => continue,
         };
     }
     Ok(RecordBatch::try_new(schema, columns)?)
+}
+
+/// Gives each copy without a key that represents an order the properties that a key has sent.
+fn with_keyed_properties(
+    stored: &MapArray,
+    copies: &BTreeMap<usize, CopyStatus>,
+) -> Result<ArrayRef> {
+    let (keys, values) = (
+        cast(stored.keys(), &DataType::Utf8)?,
+        cast(stored.values(), &DataType::Utf8)?,
+    );
+    let (keys, values) = (keys.as_string::<i32>(), values.as_string::<i32>());
+    let mut merged = MapBuilder::new(None, StringBuilder::new(), StringBuilder::new());
+    let (offsets, none) = (stored.value_offsets(), BTreeMap::new());
+    for (row, (start, end)) in offsets.iter().zip(offsets.iter().skip(1)).enumerate() {
+        let keyed = copies
+            .get(&row)
+            .and_then(order_of)
+            .map_or(&none, |it| &it.keyed_properties);
+        let own =
+            (*start as usize..*end as usize).map(|index| (keys.value(index), values.value(index)));
+        let own = own.filter(|(key, _)| !keyed.contains_key(*key));
+        for (key, value) in own.chain(keyed.iter().map(|(key, value)| (&**key, &**value))) {
+            merged.keys().append_value(key);
+            merged.values().append_value(value);
+        }
+        merged.append(true)?;
+    }
+    Ok(cast(&merged.finish(), stored.data_type())?)
 }
 
 fn text(texts: &Int32DictionaryArray, row: usize) -> Option<&str> {

@@ -1,5 +1,7 @@
 //! The rules for orders before feature level 9, under which the earliest copy of the most trusted sender wins.
 
+use std::collections::BTreeMap;
+
 use ringtail_proto::{OrderDetails, Revenue, UnixMillis, Verdict};
 
 use super::{Order, OrderEvent, OrderInput, OrderOutcome, Sale, Statement};
@@ -107,6 +109,7 @@ impl Order {
             item_currency: currency(item_amount),
             rate: rated.and_then(|copy| copy.rate.clone()),
             rate_time: time,
+            keyed_properties: BTreeMap::new(),
         })
     }
 }

@@ -2,11 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use ringtail_proto::{DropReason, EventRole, OrderDetails, OrderStatus, UnixMillis, Verdict};
+use ringtail_proto::{
+    DropReason, EventRole, OrderDetails, OrderStatus, UnixMillis, Verdict, is_placeholder_id,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{CopyStatuses, ExpiredOrder, OrderEvent, Sale, SaleOrigin, versions::Versions};
-use crate::{DAY_MS, HOUR_MS, zone::MINUTE_MS};
+use crate::{
+    DAY_MS, HOUR_MS,
+    ledger::{VisitorLink, key_of},
+    zone::MINUTE_MS,
+};
 
 /// The maximum number of an order's retained statements with a key, and again of those without one.
 const STATEMENTS_MAX: usize = 250;
@@ -128,6 +134,7 @@ impl OrderRecord {
     fn prune(&mut self, open_document: &str) {
         let mut marks = self.versions().marks_in_use();
         marks.extend(self.placement().map(|it| it.event.mark));
+        marks.extend(self.hidden_keyed_copy().map(|it| it.event.mark));
         marks.extend(
             self.copy_statuses()
                 .into_iter()
@@ -183,6 +190,50 @@ impl OrderRecord {
             .or(Some(self.statements.first()?.event.time_ms))
     }
 
+    /// Returns the statements with a key that feature level 10 protects from the copies without one.
+    fn protected(&self) -> impl Iterator<Item = &Statement> {
+        self.statements
+            .iter()
+            .filter(|it| it.details.keyed_properties.is_some())
+    }
+
+    /// Returns true if a copy without a key has neither an amount nor a user that a key has stated. Its sender may have
+    /// guessed the order's id.
+    fn may_be_guessed(&self, copy: &OrderEvent) -> bool {
+        let agrees = |keyed: &OrderEvent| {
+            keyed.amount.is_some() && keyed.amount == copy.amount
+                || !keyed.user_id.is_empty() && keyed.user_id == copy.user_id
+                || keyed.visitor == copy.visitor
+        };
+        !copy.is_trusted
+            && self.protected().any(|it| it.placed_ms.is_some())
+            && !self.protected().any(|it| agrees(&it.event))
+    }
+
+    /// Returns the best copy with a key, if one without a key represents the order in its place.
+    fn hidden_keyed_copy(&self) -> Option<&Statement> {
+        self.protected().next()?;
+        let mut copies = self.ranked_copies().into_iter();
+        copies.next().filter(|first| !first.event.is_trusted)?;
+        copies.find(|it| it.details.keyed_properties.is_some())
+    }
+
+    pub(super) fn buyer_link(&self) -> Option<(u64, VisitorLink)> {
+        let has_user = |it: &&Statement| !is_placeholder_id(it.event.user_id.as_bytes());
+        self.protected().find(has_user)?;
+        let origin = &self
+            .ranked_copies()
+            .into_iter()
+            .next()
+            .filter(|it| !has_user(it))?
+            .event;
+        let user_id = self.placed()?.user_id;
+        Some((
+            key_of(user_id.as_bytes()),
+            VisitorLink::of_buyer(origin.visitor, origin.time_ms),
+        ))
+    }
+
     /// Returns the counted copies, starting with the one that knows the most about the visit of the purchase.
     fn ranked_copies(&self) -> Vec<&Statement> {
         let placed_ms = self.first_ms().unwrap_or_default();
@@ -192,15 +243,22 @@ impl OrderRecord {
         } else {
             COPY_DELAY_MS_MAX
         };
-        let period = placed_ms - SaleOrigin::LEAD_MS_MAX..=placed_ms + delay_ms_max;
         let mut copies = Vec::from_iter(self.statements.iter().filter(|it| it.is_counted));
-        copies.sort_by_key(|it| {
+        copies.sort_by_cached_key(|it| {
+            let may_be_guessed = self.may_be_guessed(&it.event);
+            let lead_ms_max = if may_be_guessed {
+                delay_ms_max
+            } else {
+                SaleOrigin::LEAD_MS_MAX
+            };
+            let period = placed_ms - lead_ms_max..=placed_ms + delay_ms_max;
             (
                 !it.placed_ms.is_some_and(|ms| period.contains(&ms)),
                 !it.is_purchase(),
                 it.event.sender,
                 it.imported_ms.is_some(),
                 !it.event.is_trusted,
+                may_be_guessed,
             )
         });
         copies
@@ -216,7 +274,15 @@ impl OrderRecord {
 
     pub(super) fn copy_statuses(&self) -> CopyStatuses {
         let mut first = Some(match self.placed() {
-            Some(order) => CopyStatus::Order(Box::new(order)),
+            Some(order) => {
+                let keyed = self
+                    .hidden_keyed_copy()
+                    .and_then(|it| it.details.keyed_properties.clone());
+                CopyStatus::Order(Box::new(Sale {
+                    keyed_properties: keyed.unwrap_or_default(),
+                    ..order
+                }))
+            }
             None if self.placement().is_some() => CopyStatus::Cancelled,
             None => CopyStatus::Unconfirmed,
         });

@@ -1,5 +1,7 @@
 //! The refunds of an order, from single refunds and from the stated total of all of them.
 
+use std::collections::BTreeMap;
+
 use ringtail_proto::{DropReason, EventItem, Revenue, UnixMillis, Verdict};
 
 use super::{Order, OrderEvent, Sale};
@@ -81,6 +83,7 @@ impl Order {
                 item_currency: currency,
                 rate: refund.rate.clone().or_else(|| order_rate?.rate.clone()),
                 rate_time: UnixMillis(placed.unwrap_or(refund.time_ms)),
+                keyed_properties: BTreeMap::new(),
             });
         }
         sales

@@ -284,6 +284,7 @@ impl<'a> Versions<'a> {
                     .filter(|_| currency(it.event.amount) == currency(amount))
             }),
             rate_time: time,
+            keyed_properties: BTreeMap::new(),
         })
     }
 

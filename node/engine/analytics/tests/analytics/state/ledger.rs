@@ -1,7 +1,7 @@
 //! Tests that orders, refunds and logins do not depend on the order of arrival, restarts or erasures.
 
 use proptest::prelude::*;
-use ringtail_analytics::{Dimension, ExclusionSubject, PlanError};
+use ringtail_analytics::{Dimension, ExclusionSubject, PlanError, Summary};
 use ringtail_proto::{
     DropReason, EventExtras, EventFlags, EventItem, OrderDetails, OrderStatus, Presence, SiteRow,
     UnixMillis, Verdict, VisitorId, stored::site_command::Change,
@@ -96,6 +96,11 @@ fn with_order_records(hit: Hit) -> Hit {
     }
 }
 
+fn with_keyed_orders(mut hit: Hit) -> Hit {
+    hit.flags |= EventFlags::KEYED_ORDERS;
+    with_order_records(hit)
+}
+
 /// Returns a hit of level 9, which may state its presence and change its order.
 fn order_record_hit() -> impl Strategy<Value = Hit> {
     (shop_hit(), 0..6_usize, 0..10_u8).prop_map(|(mut hit, presence, change)| {
@@ -129,7 +134,8 @@ fn order_record_hit() -> impl Strategy<Value = Hit> {
 fn shop_hits(end: usize) -> impl Strategy<Value = Vec<Hit>> {
     prop_oneof![
         prop::collection::vec(shop_hit(), 1..end),
-        prop::collection::vec(order_record_hit(), 1..end)
+        prop::collection::vec(order_record_hit(), 1..end),
+        prop::collection::vec(order_record_hit().prop_map(with_keyed_orders), 1..end)
     ]
     .prop_map(with_unique_ids)
 }
@@ -139,7 +145,11 @@ fn ledger_rows(site: &TestSite) -> Vec<&[u8]> {
     let rows = rows.filter(|(row, _)| {
         matches!(
             row,
-            SiteRow::Sales(_) | SiteRow::Order(_) | SiteRow::Person(_) | SiteRow::Visitor(_)
+            SiteRow::Sales(_)
+                | SiteRow::Order(_)
+                | SiteRow::Person(_)
+                | SiteRow::Visitor(_)
+                | SiteRow::Buyer(_)
         )
     });
     rows.map(|(_, value)| &**value).collect()
@@ -362,6 +372,43 @@ fn rows_of_level_9_match_the_golden_file() {
         "level_9_rows.bin",
         &Vec::from_iter(site.rows.values().flatten().copied()),
     );
+}
+
+#[test]
+fn rows_of_a_keyed_order_match_the_golden_file() {
+    let copy = sale(1, MONDAY, "purchase", "1").with_property("plan", "free");
+    let mut keyed =
+        without_device(sale(0, MONDAY + MINUTE, "purchase", "1"), 1).with_property("plan", "pro");
+    keyed.extras.trusted = true;
+    let site = site_with(&[copy, keyed].map(with_keyed_orders));
+    assert!(site.rows.keys().any(|row| matches!(row, SiteRow::Buyer(_))));
+    golden::check(
+        "keyed_order_rows.bin",
+        &Vec::from_iter(site.rows.values().flatten().copied()),
+    );
+}
+
+#[test]
+fn summaries_match_the_golden_file() {
+    let contents = [
+        concat!(
+            r#"{"visitor":{"user":7,"link":{"visitor":1,"class":2,"first_ms":3,"last_ms":4},"#,
+            r#""sighting":{"first_ms":3,"last_ms":4,"user":7},"period":[3,9],"visits":2,"first_visit":[3,"Ad"],"#,
+            r#""purchases":[[4,null]],"recent_visits":[{"start_ms":8,"end_ms":9,"campaign":null,"clicks":[[9,"x"]]}]}}"#
+        ),
+        r#"{"order":{"keys":[5],"values":[["8","Ad"],["title",null]]}}"#,
+    ];
+    let summaries = contents.map(|json| {
+        let summary = Summary {
+            visitor: 1,
+            user_id: Some("kim".to_owned()),
+            needed_until_ms: MONDAY,
+            content: serde_json::from_str(json).unwrap(),
+        };
+        assert_eq!(summary.to_event().extras.as_deref(), Some(json));
+        summary
+    });
+    golden::check("summaries.bin", &postcard::to_allocvec(&summaries).unwrap());
 }
 
 #[test]

@@ -64,6 +64,7 @@ fn full() -> RuleSet {
         },
         uses_event_lists: false,
         uses_order_records: false,
+        uses_keyed_orders: false,
         exclusions: vec![
             Exclusion {
                 subject: ExclusionSubject::visitor(VisitorId(17)),
@@ -87,6 +88,15 @@ fn rule_set_round_trips_and_matches_the_golden_file() {
     keeping.uses_event_lists = true;
     let bytes = keeping.encode().unwrap();
     assert_eq!((bytes[0], RuleSet::decode(&bytes)), (2, Ok(keeping)));
+    for (uses_keyed_orders, version) in [(false, 4), (true, 5)] {
+        let rules = RuleSet {
+            uses_order_records: true,
+            uses_keyed_orders,
+            ..full()
+        };
+        let bytes = rules.encode().unwrap();
+        assert_eq!((bytes[0], RuleSet::decode(&bytes)), (version, Ok(rules)));
+    }
     let empty = RuleSet::default().encode().unwrap();
     assert_eq!(RuleSet::decode(&empty).unwrap(), RuleSet::default());
 }
@@ -102,8 +112,8 @@ fn invalid_bytes_are_rejected() {
         RuleSet::decode(&longer),
         Err(RuleSetError::Malformed { .. })
     ));
-    let newer = RuleSet::decode(&[&[5], &bytes[1..]].concat()).unwrap_err();
-    assert_eq!(newer, RuleSetError::Newer { found: 5, known: 4 });
+    let newer = RuleSet::decode(&[&[6], &bytes[1..]].concat()).unwrap_err();
+    assert_eq!(newer, RuleSetError::Newer { found: 6, known: 5 });
     assert!(CompiledRules::decode(&bytes).unwrap().is_some());
     assert!(
         CompiledRules::decode(&[]).unwrap().is_none(),

@@ -1,0 +1,96 @@
+//! Tests that the summaries of expired visits survive a reprocessing, stay out of other surfaces, and are erased.
+
+use std::time::Duration;
+
+use anyhow::ensure;
+use jiff::{SignedDuration, Timestamp};
+use reqwest::Method;
+use serde_json::json;
+
+use super::{
+    add_site,
+    erasures::{cli, wait_for_state},
+    events::JANE,
+    files::{assert_clean, matches_by_folder},
+    retention::wait_for_rows,
+    start,
+};
+use crate::support::{
+    Host,
+    data_search::DataSearch,
+    ring::{BROWSER, SITE},
+    wait_for, wait_long_for,
+};
+
+#[tokio::test]
+async fn a_user_whose_logins_have_expired_remains_one_person_until_she_is_erased() {
+    let (node, token) = start(Host::InProcess).await;
+    add_site(&node, SITE).await;
+    let events = [
+        (20, "phone", JANE, "ad"),
+        (19, "laptop", JANE, "mail"),
+        (19, "tablet", "never-returns", "mail"),
+        (18, "desktop", "", "ad"),
+        (3, "phone", "", "mail"),
+        (2, "laptop", "", "mail"),
+        (2, "desktop", "", "mail"),
+    ]
+    .map(|(days, visitor, user, source)| {
+        let time = Timestamp::now() - SignedDuration::from_hours(24 * days);
+        json!({"name": "pageview", "url": format!("https://{SITE}/?utm_source={source}"), "time": time,
+            "visitor": visitor, "user_id": user, "user_agent": BROWSER})
+    });
+    node.admin(
+        Method::POST,
+        "/api/v1/events",
+        json!({"site": SITE, "events": events}),
+    )
+    .await;
+    let query = json!({"site_id": SITE, "date_range": "7d", "metrics": ["users", "visits"],
+        "filters": [["is", "visit:visitor_type", ["returning"]], ["is", "visit:first_source", ["ad"]]]});
+    let wait_for_regulars = async |expected: [u64; 2]| {
+        wait_for(async || {
+            let found = node.metrics(query.clone()).await;
+            ensure!(found == json!(expected), "{found}");
+            Ok(())
+        })
+        .await;
+    };
+    wait_for_regulars([2, 3]).await;
+    wait_for_rows(&node, &token, 7).await;
+
+    cli(&node, &["site", "set", SITE, "--archive-days", "10"]);
+    wait_for_rows(&node, &token, 3).await;
+    let (jane, stranger) = (
+        DataSearch::new(&[JANE], &[]),
+        DataSearch::new(&["never-returns"], &[]),
+    );
+    wait_long_for(async || {
+        node.advance(Duration::from_secs(600)).await;
+        node.admin(Method::POST, "/api/v1/archive/seal", json!({}))
+            .await;
+        let is_archived =
+            [&jane, &stranger].map(|it| matches_by_folder(it, &node).contains_key("archive"));
+        ensure!(is_archived == [true, false], "{is_archived:?}");
+        Ok(())
+    })
+    .await;
+    wait_for_regulars([2, 3]).await;
+    let export = node.cli(&["export", "--site", SITE, "--range", "30d", "--json"]);
+    assert_eq!(String::from_utf8(export.stdout).unwrap().lines().count(), 3);
+
+    cli(&node, &["reprocess", "--site", SITE]);
+    cli(&node, &["reprocess", "switch", "--site", SITE]);
+    cli(&node, &["reprocess", "accept", "--site", SITE]);
+    wait_for_regulars([2, 3]).await;
+
+    let started = cli(
+        &node,
+        &["erase", "--site", SITE, "--user", JANE, "--detach"],
+    );
+    node.advance(Duration::from_secs(120)).await;
+    wait_for_state(&node, &token, started["id"].as_str().unwrap(), &["done"]).await;
+    assert_clean(&jane, &node);
+    wait_for_regulars([1, 1]).await;
+    wait_for_rows(&node, &token, 1).await;
+}
