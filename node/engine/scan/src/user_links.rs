@@ -91,6 +91,9 @@ impl UserLinks {
                 }));
                 *periods = sightings;
                 all.sighted_since.insert(*visitor, since_ms);
+            } else if periods.iter().all(|it| it.first_ms == it.last_ms) {
+                // A link from a single event, such as an order, is as exact as a sighting.
+                all.sighted_since.insert(*visitor, i64::MIN);
             }
         }
         all.bytes = bytes;

@@ -153,11 +153,7 @@ impl<'a> ConversionReader<'a> {
     }
 
     /// Returns the user that a conversion's order states, or else the person of its event.
-    pub(super) fn buyer(
-        &mut self,
-        visit: &Visit<'_, '_>,
-        conversion: &Conversion,
-    ) -> Result<u64, ScanError> {
+    fn buyer(&mut self, visit: &Visit<'_, '_>, conversion: &Conversion) -> Result<u64, ScanError> {
         let Some(links) = visit.links_if_shared() else {
             return Ok(visit.person());
         };
@@ -166,13 +162,13 @@ impl<'a> ConversionReader<'a> {
         Ok(user.unwrap_or_else(|| visit.person_at(conversion.event.time_ms)))
     }
 
-    /// Divides the conversions of a visit on a shared device among their buyers. Every user of the visit has an entry.
+    /// Divides the conversions of a visit among their buyers. Every person of the visit has an entry.
     pub(super) fn by_buyer(
         &mut self,
         visit: &Visit<'_, '_>,
         conversions: &[Conversion],
     ) -> Result<BTreeMap<u64, Vec<Conversion>>, ScanError> {
-        let users = visit.sharing_users().into_iter();
+        let users = visit.sharing_users().into_iter().chain([visit.person()]);
         let mut by_buyer: BTreeMap<u64, Vec<Conversion>> =
             users.map(|user| (user, Vec::new())).collect();
         for conversion in conversions {

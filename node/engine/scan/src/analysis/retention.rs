@@ -201,14 +201,7 @@ fn read_window(
             kept.push(person, visit.key, record, bytes);
         };
         if visit.is_on_shared_device() {
-            let mut by_buyer = HashMap::<_, _>::from_iter([(person, Vec::new())]);
-            for purchase in purchases {
-                by_buyer
-                    .entry(reader.buyer(visit, &purchase)?)
-                    .or_default()
-                    .push(purchase);
-            }
-            for (buyer, purchases) in by_buyer {
+            for (buyer, purchases) in reader.by_buyer(visit, &purchases)? {
                 keep(buyer, purchases.into());
             }
         } else {

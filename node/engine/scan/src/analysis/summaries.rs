@@ -147,7 +147,9 @@ impl Analyzer<'_> {
             i64::MAX
         };
         let is_needed = |visit: &Visit<'_, '_>| {
-            visit.key.start_ms < before_ms || people.contains(&visit.person())
+            visit.key.start_ms < before_ms
+                || visit.is_on_shared_device()
+                || people.contains(&visit.person())
         };
         for (person, time_ms) in self.last_activity(before_ms..end_ms, &[], is_needed)? {
             record_activity(active, person, time_ms);
@@ -167,7 +169,9 @@ impl Analyzer<'_> {
             window.require_fields(fields);
             window.for_each_visit(|visit| {
                 if is_selected(visit) {
-                    record_activity(&mut found, visit.person(), visit.end_ms());
+                    for person in visit.sharing_users().into_iter().chain([visit.person()]) {
+                        record_activity(&mut found, person, visit.end_ms());
+                    }
                 }
                 Ok(())
             })?;
@@ -213,16 +217,14 @@ fn read_expiring(
             return Ok(());
         };
         let (visitor, own_person) = (first.segment.owner(), visit.person());
-        let mut by_buyer = BTreeMap::from([(own_person, Vec::new())]);
-        for purchase in reader.read(visit, &ALL_TIME)? {
-            let purchases = by_buyer.entry(reader.buyer(visit, &purchase)?).or_default();
-            purchases.push((purchase.event.time_ms, purchase.amount));
-        }
+        let purchases = reader.read(visit, &ALL_TIME)?;
+        let by_buyer = reader.by_buyer(visit, &purchases)?;
         for (person, purchases) in by_buyer
             .into_iter()
             .filter(|(person, _)| active.contains_key(person))
         {
             let clicks = campaign_clicks(visit, &mut events)?.into_iter();
+            let clicks = clicks.filter(|(time_ms, _)| visit.person_at(*time_ms) == person);
             found.push(ExpiringVisit {
                 key: (visitor, (person != visitor).then_some(person)),
                 touches: ExpiredVisit {
@@ -236,7 +238,10 @@ fn read_expiring(
                 is_attended: visit.attributes.is_attended,
                 begins_run: person == own_person
                     && first.time_ms(first.segment.first) == first.segment.run.0,
-                purchases,
+                purchases: purchases
+                    .iter()
+                    .map(|it| (it.event.time_ms, it.amount))
+                    .collect(),
             });
         }
         Ok(())
