@@ -187,6 +187,8 @@ fn plan(
     cases.sort_by_key(|case| std::cmp::Reverse(case.suite));
     for case in &mut cases {
         case.command.env("RINGTAIL_BIN", workspace.binary("debug"));
+        // The tests import a small part of the packages that they install, and Python compiles that part on demand.
+        case.command.env("PIP_COMPILE", "0");
         if selection.is_in_process_only {
             case.command.env(IN_PROCESS_ONLY, "1");
         }

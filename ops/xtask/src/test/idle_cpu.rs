@@ -5,8 +5,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The shortest period over which idle time is measured.
-const PERIOD: Duration = Duration::from_secs(1);
+/// The shortest period over which idle time is measured. One more test can start in each period, so a period that is longer than
+/// most tests would leave the CPUs idle.
+pub(super) const PERIOD: Duration = Duration::from_millis(200);
 /// The CPUs have spare capacity if they are idle for at least this share of a period.
 const IDLE_PERCENT_MIN: u64 = 5;
 

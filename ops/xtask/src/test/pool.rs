@@ -15,15 +15,18 @@ use std::{
 use anyhow::Context;
 use rustix::process::{Pid, Signal, kill_process_group};
 
-use super::{case::Case, cpu_time, idle_cpu::IdleCpu, selection::Suite};
+use super::{
+    case::Case,
+    cpu_time,
+    idle_cpu::{self, IdleCpu},
+    selection::Suite,
+};
 use crate::{
     children,
     interrupts::Interrupts,
     tools::{SKIPPED_MARKER, STOPPED_MARKER},
 };
 
-/// How often to check for stuck cases and interrupts.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The exit code of a test program with a failed test.
 const TESTS_FAILED_CODE: i32 = 101;
 /// The interval between progress lines.
@@ -116,7 +119,7 @@ impl Pool {
             if running.is_empty() {
                 return Ok(results);
             }
-            match exits.recv_timeout(POLL_INTERVAL) {
+            match exits.recv_timeout(idle_cpu::PERIOD) {
                 Ok((number, cpu_time, status)) => {
                     let case = running
                         .remove(&number)
