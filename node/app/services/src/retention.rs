@@ -238,7 +238,7 @@ impl RetentionJob {
     ) -> Result<Option<ExpiryBounds>, ApiError> {
         // Summaries need the final visits, so the days are closed first.
         let closed = self.advance(site.id, policy, before, |bounds| bounds.closed_before);
-        if closed.await?.is_none() {
+        if closed.await?.is_none() || self.awaits_erasure(site.id) {
             return Ok(None);
         }
         self.store_summaries(site, before).await?;

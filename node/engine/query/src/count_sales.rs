@@ -175,7 +175,7 @@ impl SalesCounter<'_> {
         self.for_each_sale(&mut |bucket, sale| {
             let summarized = self.visits.summarized_groups(sale, &filter, &fields)?;
             let scanned = sale.origin.and_then(|origin| attribution.get(&origin.mark));
-            for group in scanned.or(summarized.as_ref()).unwrap_or(&unattributed) {
+            for group in summarized.as_ref().or(scanned).unwrap_or(&unattributed) {
                 let mut rows: BTreeMap<Vec<RowValue>, Vec<&EventItem>> = BTreeMap::new();
                 if needs_item {
                     let is_match =

@@ -130,7 +130,7 @@ impl VisitCounter<'_> {
             .load_visits(&ranges)?
             .ok_or(QueryError::TooManyEvents)?;
         let people = self
-            .load_people(links, &loaded)?
+            .load_people(Arc::clone(&links), &loaded)?
             .ok_or(QueryError::TooManyEvents)?;
         let mut values =
             ValuesByOrder::from_iter(new.iter().map(|(origin, _)| (origin.mark, BTreeSet::new())));
@@ -145,6 +145,13 @@ impl VisitCounter<'_> {
                     needed_until_ms: sale.time.0,
                     content: SummaryContent::Order(OrderAttributes {
                         keys: self.source.order_keys(&sale.order_id, self.rows)?,
+                        user: Some(links.person_of_event(
+                            &sale.user_id,
+                            origin.visitor.0,
+                            origin.time.0,
+                            None,
+                        ))
+                        .filter(|person| *person != origin.visitor.0),
                         values: values.into_iter().collect(),
                     }),
                     user_id: Some(sale.user_id).filter(|id| !id.is_empty()),

@@ -175,7 +175,9 @@ impl People {
             }
             source.for_each_start(&visits, &[], |block, segment, time_ms| {
                 let person = self.person(segment);
-                if window.contains(&time_ms) && person_keys.contains(&person) {
+                // The last expired day is still stored, but the links that decide its users may be gone.
+                let is_kept = segment.run.1 >= source.view.expired_before().0;
+                if is_kept && window.contains(&time_ms) && person_keys.contains(&person) {
                     starts.push(VisitStart {
                         person,
                         run_first_ms: segment.run.0,

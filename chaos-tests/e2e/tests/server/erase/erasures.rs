@@ -1,6 +1,6 @@
 //! Helpers to start erasures from the CLI and to read their reports.
 
-use std::process::Output;
+use std::{process::Output, time::Duration};
 
 use anyhow::ensure;
 use reqwest::Method;
@@ -31,6 +31,12 @@ pub(crate) async fn wait_for_state(
         Ok(erasure)
     })
     .await
+}
+
+/// Lets the minute pass in which a new erasure waits for events that are on their way.
+pub(crate) async fn pass_grace_period(node: &TestNode) {
+    node.run_job("erasure").await;
+    node.advance(Duration::from_secs(70)).await;
 }
 
 /// Runs a CLI command that must succeed, and returns its JSON output.

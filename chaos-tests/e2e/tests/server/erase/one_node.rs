@@ -8,7 +8,7 @@ use tokio::time::Duration;
 
 use super::{
     add_site,
-    erasures::{assert_command_fails, cli, wait_for_state},
+    erasures::{assert_command_fails, cli, pass_grace_period, wait_for_state},
     events::{JANE, PageView, send, unrelated_view, view},
     files::{assert_clean, matches_by_folder, wait_until_stored},
     reports::{query, site_metrics, wait_for_expected_metrics, wait_for_metrics},
@@ -121,12 +121,6 @@ async fn erased_people_and_a_deleted_site_leave_no_data_in_files() {
         assert_clean(search, &node);
     }
     wait_for_expected_metrics(&node, &token, &expected).await;
-}
-
-/// Lets the minute pass in which a new erasure waits for events that are on their way.
-async fn pass_grace_period(node: &TestNode) {
-    node.run_job("erasure").await;
-    node.advance(Duration::from_secs(70)).await;
 }
 
 async fn assert_site_deletion(node: &TestNode, token: &str, id: &Value, search: &DataSearch) {

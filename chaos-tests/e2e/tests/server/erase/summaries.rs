@@ -1,7 +1,5 @@
 //! Tests that the summaries of expired visits survive a reprocessing, stay out of other surfaces, and are erased.
 
-use std::time::Duration;
-
 use anyhow::ensure;
 use jiff::{SignedDuration, Timestamp};
 use reqwest::Method;
@@ -9,9 +7,9 @@ use serde_json::json;
 
 use super::{
     add_site,
-    erasures::{cli, wait_for_state},
+    erasures::{cli, pass_grace_period, wait_for_state},
     events::JANE,
-    files::{assert_clean, matches_by_folder},
+    files::assert_clean,
     retention::wait_for_rows,
     start,
 };
@@ -19,7 +17,7 @@ use crate::support::{
     Host,
     data_search::DataSearch,
     ring::{BROWSER, SITE},
-    wait_for, wait_long_for,
+    wait_for,
 };
 
 #[tokio::test]
@@ -61,23 +59,15 @@ async fn a_user_whose_logins_have_expired_remains_one_person_until_she_is_erased
 
     cli(&node, &["site", "set", SITE, "--archive-days", "10"]);
     wait_for_rows(&node, &token, 3).await;
-    let (jane, stranger) = (
-        DataSearch::new(&[JANE], &[]),
-        DataSearch::new(&["never-returns"], &[]),
-    );
-    wait_long_for(async || {
-        node.advance(Duration::from_secs(600)).await;
-        node.admin(Method::POST, "/api/v1/archive/seal", json!({}))
-            .await;
-        let is_archived =
-            [&jane, &stranger].map(|it| matches_by_folder(it, &node).contains_key("archive"));
-        ensure!(is_archived == [true, false], "{is_archived:?}");
+    // An export reads the archive, so it shows when a reprocessing can no longer find the expired events.
+    wait_for(async || {
+        let export = node.cli(&["export", "--site", SITE, "--range", "30d", "--json"]);
+        let lines = String::from_utf8(export.stdout)?;
+        ensure!(lines.lines().count() == 3, "{lines}");
         Ok(())
     })
     .await;
     wait_for_regulars([2, 3]).await;
-    let export = node.cli(&["export", "--site", SITE, "--range", "30d", "--json"]);
-    assert_eq!(String::from_utf8(export.stdout).unwrap().lines().count(), 3);
 
     cli(&node, &["reprocess", "--site", SITE]);
     cli(&node, &["reprocess", "switch", "--site", SITE]);
@@ -88,9 +78,9 @@ async fn a_user_whose_logins_have_expired_remains_one_person_until_she_is_erased
         &node,
         &["erase", "--site", SITE, "--user", JANE, "--detach"],
     );
-    node.advance(Duration::from_secs(120)).await;
+    pass_grace_period(&node).await;
     wait_for_state(&node, &token, started["id"].as_str().unwrap(), &["done"]).await;
-    assert_clean(&jane, &node);
+    assert_clean(&DataSearch::new(&[JANE], &[]), &node);
     wait_for_regulars([1, 1]).await;
     wait_for_rows(&node, &token, 1).await;
 }

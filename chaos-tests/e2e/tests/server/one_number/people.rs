@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{PEOPLE_SQL, SITE, ask, number, send};
 use crate::{
-    erase::erasures::{cli, wait_for_state},
+    erase::erasures::{cli, pass_grace_period, wait_for_state},
     numbers::node_with_site,
     sql,
     support::{Host, TestNode, ring::wait_for_latest_features, with_fields},
@@ -36,7 +36,10 @@ async fn node_with_events(events: &[(bool, Value)]) -> TestNode {
 }
 
 fn purchase(order_id: &str, fields: Value) -> Value {
-    with_fields(json!({"name": "purchase", "order_id": order_id}), fields)
+    with_fields(
+        json!({"name": "purchase", "order_id": order_id, "revenue": {"amount": 50, "currency": "EUR"}}),
+        fields,
+    )
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -92,6 +95,7 @@ async fn an_erasure_takes_the_orders_and_devices_of_the_buyer_only() {
         &node,
         &["erase", "--site", SITE, "--user", "kim", "--detach"],
     );
+    pass_grace_period(&node).await;
     wait_for_state(
         &node,
         &node.token(),

@@ -3,7 +3,7 @@
 use std::{collections::HashMap, sync::Arc};
 
 use ringtail_analytics::{SiteView, Summary};
-use ringtail_metadata::Site;
+use ringtail_metadata::{ErasureStage, Site};
 use ringtail_partition::ViewAt;
 use ringtail_proto::{
     ErrorKind, Event, Feature, LogIndex, SiteId, UnixMillis, subject_hash::key_of,
@@ -20,6 +20,20 @@ const BATCH_EVENTS_MAX: usize = 500;
 const BATCH_BYTES_MAX: usize = 256 << 10;
 
 impl RetentionJob {
+    /// Returns true if a site still counts a person who is being erased. A summary would carry that person's history past
+    /// the time up to which the erasure deletes.
+    pub(super) fn awaits_erasure(&self, site: SiteId) -> bool {
+        let view = self.metadata.view();
+        view.has_feature(Feature::Summaries)
+            && view.erasures().iter().any(|it| {
+                it.site == site
+                    && matches!(
+                        it.stage,
+                        ErasureStage::Requested | ErasureStage::Resolved | ErasureStage::Building
+                    )
+            })
+    }
+
     /// Stores the summaries of the closed days before that of `before`. Repeating it changes nothing.
     pub(super) async fn store_summaries(
         &self,
@@ -97,7 +111,7 @@ impl RetentionJob {
         before: UnixMillis,
         through: LogIndex,
     ) -> Result<(), ApiError> {
-        let unnamed_user = |it: &Summary| it.history()?.user.filter(|_| it.user_id.is_none());
+        let unnamed_user = |it: &Summary| it.user().filter(|_| it.user_id.is_none());
         let ids: HashMap<u64, Option<String>> = summaries
             .iter()
             .filter_map(unnamed_user)

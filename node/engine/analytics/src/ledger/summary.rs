@@ -1,8 +1,8 @@
 //! Summaries: the facts about expired visits and orders on which reports about the kept days depend.
 //!
 //! A summary is personal data, so it travels through the log as an event of its visitor and user. The archive then restores
-//! it for a new generation, and deletes it with the person's other events. Its time is that of the last activity that needs
-//! it, so it expires with that activity unless retention renews it.
+//! it for a new generation, and deletes it with the person's other events. Its time is at most that of the last activity
+//! that needs it, so it expires no later than that activity unless retention renews it.
 //!
 //! Events hold these types as JSON and rows as postcard, so the names and the order of their fields are a format.
 
@@ -29,7 +29,7 @@ pub struct Summary {
     pub visitor: u64,
     /// The id by which an erasure of the user finds the summary.
     pub user_id: Option<String>,
-    /// The time of the last activity that needs the summary.
+    /// The time with which the summary expires.
     pub needed_until_ms: i64,
     /// The facts.
     pub content: SummaryContent,
@@ -87,6 +87,8 @@ pub struct ExpiredVisit {
 pub struct OrderAttributes {
     /// The output of [`SiteView::order_keys`].
     pub keys: Vec<u64>,
+    /// The key of the buyer, if that is a user.
+    pub user: Option<u64>,
     /// The names of fields with their values. An empty value is omitted, and one beyond the limit on values is `None`.
     pub values: Vec<(String, Option<String>)>,
 }
@@ -144,6 +146,15 @@ impl Summary {
         }
     }
 
+    /// Returns the key of the user whom the summary describes.
+    #[must_use]
+    pub const fn user(&self) -> Option<u64> {
+        match &self.content {
+            SummaryContent::Visitor(history) => history.user,
+            SummaryContent::Order(order) => order.user,
+        }
+    }
+
     fn row_keys(&self) -> &[u64] {
         match &self.content {
             SummaryContent::Visitor(_) => std::slice::from_ref(&self.visitor),
@@ -161,7 +172,7 @@ impl Ledger {
     ) -> Result<(), StateError> {
         let subject = |it: &Summary| it.history().map(|history| history.user);
         // A spool can deliver an earlier summary after a later one.
-        let age = |it: &Summary| {
+        let version = |it: &Summary| {
             (
                 it.history().and_then(|history| history.period),
                 it.needed_until_ms,
@@ -174,7 +185,7 @@ impl Ledger {
                 .get_mut(position)
                 .filter(|known| subject(known) == subject(summary))
             {
-                Some(known) if age(known) > age(summary) => {}
+                Some(known) if version(known) > version(summary) => {}
                 Some(known) => known.clone_from(summary),
                 None => row.insert(position, summary.clone()),
             }

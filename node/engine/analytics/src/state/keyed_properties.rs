@@ -24,20 +24,14 @@ pub(super) fn with_keyed_properties(
         return details;
     }
     let values = interner.values();
-    let text = |id| values.text(id).to_owned();
+    let text = |id| values.text(id).map(|text| text.as_str().to_owned());
     let all = values
         .details(details)
         .into_iter()
         .flat_map(|it| &it.values);
     let own: Vec<Property> = all
         .filter(|it| it.key != NO_VALUE)
-        .map(|it| {
-            (
-                it.kind,
-                text(it.key),
-                (it.value != REMAINDER).then(|| text(it.value)),
-            )
-        })
+        .map(|it| (it.kind, text(it.key).unwrap_or_default(), text(it.value)))
         .collect();
     let mut merged = own.clone();
     merged.retain(|(_, key, _)| !keyed.contains_key(key));
@@ -59,7 +53,7 @@ pub(super) fn with_own_properties(details: ValueId, interner: &mut Interner) -> 
     let former = values
         .details(details)
         .and_then(|it| it.values_of(HitKind::FORMER_PROPERTIES).next());
-    match former.and_then(|id| serde_json::from_str::<Vec<Property>>(values.text(id)).ok()) {
+    match former.and_then(|id| serde_json::from_str::<Vec<Property>>(values.text(id)?).ok()) {
         Some(own) => with_properties(details, &own, interner),
         None => details,
     }

@@ -1,9 +1,7 @@
 //! The summaries that retention stores before it deletes visits. They are computed within the limits of an analysis.
 
 use ringtail_analytics::Summary;
-use ringtail_api_model::{
-    AnalysisOptions, AnalysisRequest, AnalysisScope, CohortsOptions, DateRangeSpec,
-};
+use ringtail_api_model::{AnalysisOptions, AnalysisRequest, AnalysisScope, DateRangeSpec};
 use ringtail_proto::UnixMillis;
 
 use super::{
@@ -26,10 +24,10 @@ impl ReportEngine {
         before: UnixMillis,
         is_cancelled: &(dyn Fn() -> bool + Sync),
     ) -> Result<Vec<Summary>, QueryError> {
-        // The cohorts of today read the same visits, which are all that the site has.
+        // The context requires a request, of which only the period is used.
         let request = AnalysisRequest {
             scope: AnalysisScope::new(&site.domain, DateRangeSpec::named("day"), Vec::new()),
-            options: AnalysisOptions::Retention(CohortsOptions::default()),
+            options: AnalysisOptions::Retention(Box::default()),
         };
         let now = replica.position.leader_time;
         let context = AnalysisContext::new(self, &request, site, replica, now, is_cancelled)?;
@@ -41,7 +39,12 @@ impl ReportEngine {
             let links = context.user_links(counter)?;
             let of_visits = analyzer.summarize_visits(&links, before.0);
             let mut summaries = of_visits.map_err(|error| counter.scan_error(error))?;
-            summaries.extend(counter.summarize_orders(links, before)?);
+            match counter.summarize_orders(links, before) {
+                // Reports show the refunds without a summary as a remainder, and the people's summaries are still valid.
+                Err(QueryError::TooManyEvents | QueryError::TooManyRows(_))
+                    if counter.is_last_lane => {}
+                of_orders => summaries.extend(of_orders?),
+            }
             Ok(summaries)
         })
     }

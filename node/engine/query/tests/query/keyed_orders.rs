@@ -110,6 +110,16 @@ fn an_anonymous_device_belongs_to_the_user_of_its_order() {
 }
 
 #[test]
+fn a_guessed_order_id_does_not_link_a_device_to_the_buyer() {
+    let laptop = hit("2026-03-02T10:00:00Z", 2, "/")
+        .with_order_records()
+        .by_user("kim");
+    for site in sites([laptop, keyed_order(), copy("04T10:01", 1, 1)]) {
+        assert_eq!(site.table(in_march(&["users"], &[], json!([]))), ": 2\n");
+    }
+}
+
+#[test]
 fn a_device_with_its_own_user_is_not_divided_by_the_id_of_a_server() {
     let login = hit("2026-03-02T10:00:00Z", 1, "/")
         .with_order_records()

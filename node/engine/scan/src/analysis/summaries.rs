@@ -22,6 +22,8 @@ use crate::{Field, Filter, ScanError, UserLinks, field::Attribute};
 
 /// How long after their expiry visits remain touches for attribution.
 const TOUCH_MS_MAX: i64 = 90 * DAY_MS;
+/// The longest time until a summary is renewed. The archive keeps a replaced summary for this long.
+const RENEWAL_MS: i64 = 30 * DAY_MS;
 /// The maximum size of the touches in one summary. The earliest ones are dropped.
 const TOUCH_BYTES_MAX: usize = 128 << 10;
 /// The approximate size of a touch without its campaign.
@@ -67,7 +69,7 @@ impl Analyzer<'_> {
         let read = self.read_ranges(std::slice::from_ref(&(i64::MIN..before_ms)), |window| {
             read_expiring(window, &active, before_ms)
         })?;
-        add_visits(&mut histories, read.into_iter().flatten().collect());
+        add_visits(&mut histories, links, read.into_iter().flatten().collect());
         let with_visits = histories.iter().filter(|(_, history)| history.visits > 0);
         let with_visits: IdSet<u64> = with_visits
             .map(|((visitor, _), history)| links.person_of(*visitor, history))
@@ -77,7 +79,7 @@ impl Analyzer<'_> {
             .into_iter()
             .filter_map(|(key @ (visitor, _), mut history)| {
                 let (person, known) = (links.person_of(visitor, &history), stored.remove(&key));
-                let needed_until_ms = *active.get(&person)?;
+                let needed_until_ms = (before_ms + RENEWAL_MS).min(*active.get(&person)?);
                 trim(&mut history, with_visits.contains(&person), before_ms);
                 let is_current = known.as_ref().is_some_and(|it| {
                     it.needed_until_ms >= before_ms && it.history() == Some(&history)
@@ -140,7 +142,7 @@ impl Analyzer<'_> {
             visit.is_identified()
         })?;
         people.extend(expiring.into_keys());
-        // A daily hash does not return, except in a visit that continues after midnight.
+        // A daily visitor id recurs only in a visit that continues after midnight.
         let end_ms = if people.is_empty() {
             before_ms + 1
         } else {
@@ -267,15 +269,17 @@ fn own_campaign(visit: &Visit<'_, '_>) -> Option<String> {
 /// Adds the visits that no history has yet. An interrupted expiry may have summarized some of them.
 fn add_visits(
     histories: &mut BTreeMap<HistoryKey, VisitorHistory>,
+    links: &UserLinks,
     mut visits: Vec<ExpiringVisit>,
 ) {
     visits.retain(|visit| {
-        // The visitor may have logged in since then.
-        let known = [visit.key, (visit.key.0, None)].map(|key| histories.get(&key)?.period);
+        // A login or an alias may have changed the key since then.
+        let (visitor, user) = visit.key;
+        let known = histories.range((visitor, None)..=(visitor, Some(u64::MAX)));
         known
-            .iter()
-            .flatten()
-            .all(|(_, last_ms)| *last_ms < visit.touches.end_ms)
+            .filter(|(_, it)| links.person_of(visitor, it) == user.unwrap_or(visitor))
+            .filter_map(|(_, it)| it.period)
+            .all(|(_, last_ms)| last_ms < visit.touches.end_ms)
     });
     visits.sort_unstable_by_key(|visit| visit.touches.start_ms);
     for ExpiringVisit {

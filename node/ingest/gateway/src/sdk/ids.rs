@@ -63,8 +63,6 @@ impl DerivedIds {
             // A copy with other content is a new version. A server can also restore earlier content at a later time,
             // whereas a browser's later copy is a reload.
             let version_time = time.filter(|_| hit.is_trusted || hit.has_server_agent);
-            // Lines add up, so a copy of a line must remain a duplicate.
-            let person = (!is_line).then(|| (hit.client_id(), hit.user()));
             let extras = hit.extras.as_ref()?;
             let content = (
                 &hit.name,
@@ -72,10 +70,19 @@ impl DerivedIds {
                 hit.revenue,
                 &extras.items,
                 &extras.order,
-                version_time.map(|time| time.0),
-                person,
             );
-            return Some(content_id(&serde_json::to_vec(&content).ok()?));
+            // Lines add up, so a copy of a line must remain a duplicate.
+            let json = if is_line {
+                serde_json::to_vec(&content)
+            } else {
+                serde_json::to_vec(&(
+                    content,
+                    version_time.map(|time| time.0),
+                    hit.client_id(),
+                    hit.user(),
+                ))
+            };
+            return Some(content_id(&json.ok()?));
         }
         let time = time?;
         self.buffer.extend(time.0.to_le_bytes());

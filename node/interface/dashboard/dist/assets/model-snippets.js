@@ -58,8 +58,9 @@ ringtail("add_to_cart", { items: [scarf] });`,p=`add_action('woocommerce_thankyo
   for (let tries = 0; tries < 30 && !(await browser.cookie.get("ringtail_id")); tries++) {
     await new Promise((resolve) => setTimeout(resolve, 100));
   }`,h=e=>`const item = (variant, quantity) => ({
-  id: variant.product.id,
-  name: variant.product.title,
+  // Shopify's order export has the same id and name.
+  id: variant.sku || variant.product.id,
+  name: [variant.product.title, variant.title].filter((title) => title && title !== "Default Title").join(" - "),
   category: variant.product.type,
   price: variant.price.amount,
   quantity,

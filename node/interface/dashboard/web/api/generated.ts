@@ -115,6 +115,7 @@ export type AnalysisMetadata = {
   as_of: string;
   comparison_date_range: [string, string] | null;
   date_range: [string, string];
+  expired_before: string | null;
   generation: number;
   is_fresh: boolean;
   pending_late: number;
@@ -612,6 +613,7 @@ export type EventLine = {
   city?: string;
   counted_currency?: string;
   counted_name?: string;
+  counted_person?: string;
   counted_revenue?: string;
   counted_visitor?: string;
   country?: string;

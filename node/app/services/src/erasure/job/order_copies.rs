@@ -10,7 +10,9 @@ use ringtail_partition::ViewAt;
 use ringtail_proto::{LogIndex, subject_hash};
 use ringtail_runtime::spawn_background;
 
-use super::{ErasureError, ErasureJob, identity::ResolvedIdentity};
+use super::{
+    ErasureError, ErasureJob, identity::ResolvedIdentity, shared_devices::span_of_anonymous,
+};
 
 impl ErasureJob {
     /// Adds the other events of the orders that the subject placed. An event that names another user is left to that user.
@@ -30,6 +32,7 @@ impl ErasureJob {
             .await?;
         let search = spawn_background(move || {
             let (mut candidates, mut copies) = (BTreeSet::new(), Vec::new());
+            let mut order_ids = Vec::new();
             let is_subject =
                 |it: &OrderSender<'_>| subject.contains(it.visitor, None, it.user_id, it.time);
             let searched = snapshot
@@ -39,6 +42,7 @@ impl ErasureJob {
                         .iter()
                         .filter(|it| it.user_id.is_none() && !is_subject(it));
                     if senders.iter().any(|it| it.is_buyer && is_subject(it)) {
+                        order_ids.extend(ids.last().map(|id| (*id).to_owned()));
                         let of_ids = ids.iter().map(|id| {
                             hash_client_id(
                                 site,
@@ -62,6 +66,16 @@ impl ErasureJob {
                         }));
                     }
                 });
+            // Only its summary still names the visitor of an expired order.
+            for id in order_ids {
+                copies.extend(
+                    snapshot
+                        .view
+                        .order_summary(&id, &snapshot.reader)?
+                        .as_ref()
+                        .and_then(span_of_anonymous),
+                );
+            }
             searched.map(|()| (candidates, copies))
         });
         let (candidates, copies) = search.await.map_err(|_| ErasureError::Stopping)??;

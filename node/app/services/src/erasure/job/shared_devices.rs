@@ -5,7 +5,7 @@ use std::{
     ops::ControlFlow,
 };
 
-use ringtail_analytics::{SiteView, StateError};
+use ringtail_analytics::{SiteView, StateError, Summary};
 use ringtail_archive::{IndexKey, RowView};
 use ringtail_metadata::DeviceSpan;
 use ringtail_partition::ViewAt;
@@ -25,6 +25,8 @@ struct Device {
     sightings: BTreeSet<(i64, u64)>,
     /// The keys of placeholder ids. The ledger has linked some of them before feature level 9.
     placeholders: BTreeSet<u64>,
+    /// The spans of the erased user's summaries that have no user id.
+    summaries: Vec<DeviceSpan>,
 }
 
 impl ErasureJob {
@@ -58,7 +60,9 @@ impl ErasureJob {
         let devices = history.search(&keys, devices, add_row).await?;
         for (visitor, device) in devices {
             match device.spans(visitor, &erased, timeout_ms) {
-                Some(spans) => identity.shared_devices.extend(spans),
+                Some(spans) => identity
+                    .shared_devices
+                    .extend(spans.into_iter().chain(device.summaries)),
                 None => _ = identity.visitors.insert(visitor),
             }
         }
@@ -99,7 +103,25 @@ fn read_ledger(
             device.add_sighting(sighting.last_ms, sighting.user);
         }
     }
+    view.for_each_history(rows, &mut |summary, history| {
+        if history.user.is_some_and(|user| erased.contains(&user))
+            && let Some(device) = devices.get_mut(&subject_hash::visitor(summary.visitor))
+        {
+            device.summaries.extend(span_of_anonymous(summary));
+        }
+        ControlFlow::Continue(())
+    })?;
     Ok(devices)
+}
+
+/// Returns the span that selects a summary without a user id, whose time can be in another user's period.
+pub(super) fn span_of_anonymous(summary: &Summary) -> Option<DeviceSpan> {
+    let time = UnixMillis(summary.needed_until_ms);
+    summary.user_id.is_none().then(|| DeviceSpan {
+        visitor: subject_hash::visitor(summary.visitor),
+        from: time,
+        until: time,
+    })
 }
 
 fn add_row(devices: &mut Devices, row: RowView<'_>) {

@@ -191,13 +191,13 @@ impl OrderRecord {
     }
 
     /// Returns the statements with a key that feature level 10 protects from the copies without one.
-    fn protected(&self) -> impl Iterator<Item = &Statement> {
+    fn with_keyed_properties(&self) -> impl Iterator<Item = &Statement> {
         self.statements
             .iter()
             .filter(|it| it.details.keyed_properties.is_some())
     }
 
-    /// Returns true if a copy without a key has neither an amount nor a user that a key has stated. Its sender may have
+    /// Returns true if a copy without a key has no amount, user or visitor that a key has stated. Its sender may have
     /// guessed the order's id.
     fn may_be_guessed(&self, copy: &OrderEvent) -> bool {
         let agrees = |keyed: &OrderEvent| {
@@ -206,13 +206,18 @@ impl OrderRecord {
                 || keyed.visitor == copy.visitor
         };
         !copy.is_trusted
-            && self.protected().any(|it| it.placed_ms.is_some())
-            && !self.protected().any(|it| agrees(&it.event))
+            && self
+                .with_keyed_properties()
+                .any(|it| it.placed_ms.is_some())
+            && !self.with_keyed_properties().any(|it| agrees(&it.event))
+            && copy
+                .amount
+                .is_none_or(|amount| self.versions().amount() != Some(amount))
     }
 
     /// Returns the best copy with a key, if one without a key represents the order in its place.
     fn hidden_keyed_copy(&self) -> Option<&Statement> {
-        self.protected().next()?;
+        self.with_keyed_properties().next()?;
         let mut copies = self.ranked_copies().into_iter();
         copies.next().filter(|first| !first.event.is_trusted)?;
         copies.find(|it| it.details.keyed_properties.is_some())
@@ -220,12 +225,12 @@ impl OrderRecord {
 
     pub(super) fn buyer_link(&self) -> Option<(u64, VisitorLink)> {
         let has_user = |it: &&Statement| !is_placeholder_id(it.event.user_id.as_bytes());
-        self.protected().find(has_user)?;
+        self.with_keyed_properties().find(has_user)?;
         let origin = &self
             .ranked_copies()
             .into_iter()
             .next()
-            .filter(|it| !has_user(it))?
+            .filter(|it| !has_user(it) && !self.may_be_guessed(&it.event))?
             .event;
         let user_id = self.placed()?.user_id;
         Some((

@@ -260,8 +260,12 @@ impl<'a> Versions<'a> {
         self.0.iter().find_map(Version::status) == Some(OrderStatus::Cancelled)
     }
 
+    pub(super) fn amount(&self) -> Option<Revenue> {
+        self.0.iter().find_map(Version::amount)
+    }
+
     pub(super) fn sale(&self, time: UnixMillis, origin: Option<&OrderEvent>) -> Option<Sale> {
-        let amount = self.0.iter().find_map(Version::amount);
+        let amount = self.amount();
         let currency = |amount: Option<Revenue>| amount.map(|amount| amount.currency);
         let itemized = self.best_with(|it| !it.event.items.is_empty());
         let buyer = self.field(|it| Some(&it.event).filter(|event| !event.user_id.is_empty()));

@@ -396,7 +396,7 @@ fn summaries_match_the_golden_file() {
             r#""sighting":{"first_ms":3,"last_ms":4,"user":7},"period":[3,9],"visits":2,"first_visit":[3,"Ad"],"#,
             r#""purchases":[[4,null]],"recent_visits":[{"start_ms":8,"end_ms":9,"campaign":null,"clicks":[[9,"x"]]}]}}"#
         ),
-        r#"{"order":{"keys":[5],"values":[["8","Ad"],["title",null]]}}"#,
+        r#"{"order":{"keys":[5],"user":7,"values":[["8","Ad"],["title",null]]}}"#,
     ];
     let summaries = contents.map(|json| {
         let summary = Summary {
