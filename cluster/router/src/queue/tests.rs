@@ -170,7 +170,7 @@ fn command_gets_its_own_entry_in_order() {
 
 #[test]
 fn reply_of_the_wrong_length_is_an_error() {
-    for reply in [&[0u8][..], &[0, 0, 0], &[0, 3], &[]] {
+    for reply in [&[0u8][..], &[0, 0, 0], &[0, 15], &[]] {
         let mut queue = SubmissionQueue::default();
         let submission = submit(&mut queue, (1, 2, false), 0);
         let pending = queue

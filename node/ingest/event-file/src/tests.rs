@@ -237,18 +237,18 @@ fn ambiguous_values_are_settled_by_a_later_chunk_or_refused() {
     };
     let read = |dates: &str, numbers: &str| {
         read_in_chunks(
-            format!("order;date;total\n{}{dates}{}{numbers}", rows(0), rows(20)).as_bytes(),
+            format!("order;date;total\n{}{dates}{}{numbers}", rows(1), rows(21)).as_bytes(),
             100,
         )
     };
     let settled = read("a;01/13/2024;1\n", "b;01/02/2024;1,5");
     assert_eq!(
         (settled.len(), &*settled[0]),
-        (42, "2 01-02 12:00 purchase 0 1250 CHF")
+        (42, "2 01-02 12:00 purchase 1 1250 CHF")
     );
     assert_eq!(
         read("a;13/01/2024;1.5\n", "")[0],
-        "2 02-01 12:00 purchase 0 1.25 CHF"
+        "2 02-01 12:00 purchase 1 1.25 CHF"
     );
     for (records, option) in [
         (read("", ""), "--date-order"),

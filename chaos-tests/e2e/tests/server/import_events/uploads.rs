@@ -115,7 +115,13 @@ pub(super) async fn compressed_input_is_read_in_chunks(site: ImportSite<'_>) {
     let mut file = GzEncoder::new(Vec::new(), Compression::none());
     writeln!(file, "order,date,product,price,notes").unwrap();
     for row in 0..48 {
-        writeln!(file, "{},01/02/2024,Pan,1,{}", row / 6, "x".repeat(100_000)).unwrap();
+        writeln!(
+            file,
+            "{},01/02/2024,Pan,1,{}",
+            1 + row / 6,
+            "x".repeat(100_000)
+        )
+        .unwrap();
     }
     // Only the second chunk shows the order of day and month.
     writeln!(file, "last,13/02/2024,Pan,1,").unwrap();

@@ -11,6 +11,7 @@
 
 use std::ops::Range;
 
+use ringtail_proto::EventFlags;
 use serde::{Deserialize, Serialize};
 
 use super::Alias;
@@ -216,7 +217,13 @@ impl VisitorLink {
 
 impl Person {
     /// Links the visitor of an event to the user, and adds the resulting joins of earlier events.
-    pub(crate) fn link(&mut self, event: UserEvent, trust: LinkTrust, joins: &mut Vec<Join>) {
+    pub(crate) fn link(
+        &mut self,
+        event: UserEvent,
+        trust: LinkTrust,
+        flags: EventFlags,
+        joins: &mut Vec<Join>,
+    ) {
         let kind = match event.kind {
             _ if trust == LinkTrust::Doubtful => LinkKind::Doubtful,
             VisitorKind::Daily => LinkKind::Daily,
@@ -226,7 +233,7 @@ impl Person {
         let mut link = VisitorLink::new(event.visitor, kind, trust, event.time_ms);
         let before = self.merge_link(&mut link);
         let reach = |link: VisitorLink| (link.join_period(), link.class.kind);
-        if before.map(reach) != Some(reach(link)) && !self.is_shared_at(event.time_ms) {
+        if before.map(reach) != Some(reach(link)) && self.may_join_at(event.time_ms, flags)(&link) {
             let is_new = |join: &Join| {
                 let known = before.and_then(|before| before.join(join.event));
                 known.is_none_or(|known| known.replaces_visitor != join.replaces_visitor)
@@ -280,7 +287,12 @@ impl Person {
     }
 
     /// Records an event without a device, and adds its joins.
-    pub(crate) fn add_event_without_device(&mut self, mut event: UserEvent, joins: &mut Vec<Join>) {
+    pub(crate) fn add_event_without_device(
+        &mut self,
+        mut event: UserEvent,
+        flags: EventFlags,
+        joins: &mut Vec<Join>,
+    ) {
         let position = self
             .minutes
             .partition_point(|known| known.key() < event.key());
@@ -302,17 +314,31 @@ impl Person {
                 self.minutes.remove(0);
             }
         }
-        if !self.is_shared_at(event.time_ms) {
-            joins.extend(self.links.iter().filter_map(|link| link.join(event)));
-        }
+        let may_join = self.may_join_at(event.time_ms, flags);
+        let links = self.links.iter().filter(|link| may_join(link));
+        joins.extend(links.filter_map(|link| link.join(event)));
     }
 
-    fn is_shared_at(&self, time_ms: i64) -> bool {
-        let mut active = self
-            .links
-            .iter()
-            .filter(|link| link.join_period().contains(&time_ms));
-        active.nth(ACTIVE_LINKS_MAX).is_some()
+    /// Returns the test of whether a link is within the limit on a user's visitors at one time. From feature level 10, links
+    /// without a key do not count against those with one.
+    fn may_join_at(
+        &self,
+        time_ms: i64,
+        flags: EventFlags,
+    ) -> impl Fn(&VisitorLink) -> bool + use<> {
+        let active = || {
+            self.links
+                .iter()
+                .filter(|link| link.join_period().contains(&time_ms))
+        };
+        let admits_all = active().nth(ACTIVE_LINKS_MAX).is_none();
+        let admits_verified = admits_all
+            || flags.uses_keyed_orders()
+                && active()
+                    .filter(|link| link.is_verified())
+                    .nth(ACTIVE_LINKS_MAX)
+                    .is_none();
+        move |link| admits_all || admits_verified && link.is_verified()
     }
 
     /// Returns true if the user's links may have joined visits.

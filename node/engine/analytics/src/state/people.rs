@@ -59,9 +59,9 @@ impl SiteState {
         };
         let mut joins = Vec::new();
         let person = self.ledger_mut().person_mut(user, rows)?;
-        person.link(user_event(event.visitor), trust, &mut joins);
+        person.link(user_event(event.visitor), trust, flags, &mut joins);
         if event.visitor_previous != 0 {
-            person.link(user_event(event.visitor_previous), trust, &mut joins);
+            person.link(user_event(event.visitor_previous), trust, flags, &mut joins);
         }
         if let Some(former) = event.extras.as_ref().and_then(|extras| extras.former_user)
             && flags.uses_order_records()
@@ -73,7 +73,7 @@ impl SiteState {
             && trust != LinkTrust::Doubtful
             && event.role() != EventRole::Identify
         {
-            person.add_event_without_device(user_event(event.visitor), &mut joins);
+            person.add_event_without_device(user_event(event.visitor), flags, &mut joins);
         }
         joins.retain(|join| join.event.time_ms >= self.expiry.applied.closed_before.0);
         for join in joins {

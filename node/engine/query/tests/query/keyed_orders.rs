@@ -150,3 +150,22 @@ fn an_alias_without_a_key_does_not_merge_the_users_of_updates() {
         .with_extras(json!({"former_user": key_of(b"kim")}))]);
     assert_eq!(site.table(in_march(&["buyers"], &[], json!([]))), ": 2\n");
 }
+
+#[test]
+fn many_devices_without_a_key_do_not_take_an_order_from_its_visit() {
+    let login = |device| {
+        hit("2026-03-04T09:55:00Z", device, "/")
+            .with_order_records()
+            .with_lasting_id()
+            .by_user("kim")
+    };
+    let mut site = TestSite::new("UTC");
+    site.send(&Vec::from_iter(
+        (100..170).map(|device| login(device).unverified()),
+    ));
+    site.send(&[login(1).from("Ad"), keyed_order()]);
+    assert_eq!(
+        site.table(in_march(&["orders"], &["visit:source"], json!([]))),
+        "Ad: 1\n"
+    );
+}
