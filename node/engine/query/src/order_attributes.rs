@@ -57,11 +57,12 @@ fn values_of<'a>(order: &'a OrderAttributes, field: &Field) -> Vec<Option<&'a st
     values
 }
 
-impl VisitCounter<'_> {
-    fn has_expired_origin(sale: &Sale, before_ms: i64) -> bool {
-        sale.origin.is_none_or(|origin| origin.time.0 < before_ms)
-    }
+/// Returns true if the visit of a sale is before a time. The refunds of a deleted order have no origin.
+fn has_expired_origin(sale: &Sale, before_ms: i64) -> bool {
+    sale.origin.is_none_or(|origin| origin.time.0 < before_ms)
+}
 
+impl VisitCounter<'_> {
     /// Returns the groups of a sale whose visit has expired, or `None` if no summary has its attributes.
     pub(crate) fn summarized_groups(
         &self,
@@ -69,7 +70,7 @@ impl VisitCounter<'_> {
         filter: &Filter,
         fields: &[Field],
     ) -> Result<Option<Vec<Vec<RowValue>>>, QueryError> {
-        if !Self::has_expired_origin(sale, self.source.expired_before().0) {
+        if !has_expired_origin(sale, self.source.expired_before().0) {
             return Ok(None);
         }
         let summary = self.source.order_summary(&sale.order_id, self.rows)?;
@@ -104,7 +105,7 @@ impl VisitCounter<'_> {
         let mut last_sales = BTreeMap::<String, Sale>::new();
         self.source
             .for_each_sale((before, UnixMillis(i64::MAX)), self.rows, &mut |sale| {
-                if Self::has_expired_origin(sale, before.0) {
+                if has_expired_origin(sale, before.0) {
                     let last = last_sales
                         .entry(sale.order_id.clone())
                         .or_insert_with(|| sale.clone());

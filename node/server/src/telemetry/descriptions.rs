@@ -470,7 +470,7 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_retention_failures_total",
-        "Steps of expiring old days that failed and are retried.",
+        "Steps of expiring old days that failed. They are retried, unless summaries exceeded a limit.",
     ),
     (
         "ringtail_route_breaker_refused_total",

@@ -4,7 +4,7 @@ use ringtail_api_model::AnalysisKind;
 use ringtail_proto::subject_hash::key_of;
 use serde_json::json;
 
-use crate::site::{Hit, TestSite, hit, in_march};
+use crate::site::{Hit, TestSite, hit, in_every_order, in_march};
 
 /// Returns a copy of order 1 without a key, at a day and time of March.
 fn copy(time: &str, visitor: u64, euros: i64) -> Hit {
@@ -24,26 +24,6 @@ fn keyed_order() -> Hit {
         .following_user()
         .by_user("kim")
         .with_extras(extras)
-}
-
-/// Returns a site for each order in which three events can arrive.
-fn sites(hits: [Hit; 3]) -> [TestSite; 6] {
-    [
-        [0, 1, 2],
-        [0, 2, 1],
-        [1, 0, 2],
-        [1, 2, 0],
-        [2, 0, 1],
-        [2, 1, 0],
-    ]
-    .map(|order| {
-        let mut site = TestSite::new("UTC");
-        for position in order {
-            site.send(&hits[position..=position]);
-            site.restart();
-        }
-        site
-    })
 }
 
 #[test]
@@ -68,7 +48,7 @@ fn only_a_copy_that_agrees_with_the_order_supplies_an_earlier_visit() {
         ),
     ] {
         let [first, second] = copies;
-        for site in sites([keyed_order(), first, second]) {
+        for site in in_every_order([keyed_order(), first, second]) {
             let purchases = json!([["is", "event:name", ["purchase"]]]);
             let query = in_march(
                 &["events", "orders"],
@@ -84,7 +64,7 @@ fn only_a_copy_that_agrees_with_the_order_supplies_an_earlier_visit() {
 fn an_order_has_the_properties_that_the_key_has_sent() {
     let first = copy("04T10:01", 1, 50).with("plan", "free");
     let reload = copy("04T10:02", 1, 50).with("plan", "trial");
-    for site in sites([keyed_order().with("plan", "pro"), first, reload]) {
+    for site in in_every_order([keyed_order().with("plan", "pro"), first, reload]) {
         let query = in_march(&["events", "orders"], &["event:props:plan"], json!([]));
         assert_eq!(site.table(query), "pro: 2 1\ntrial: 1 0\n");
     }
@@ -96,7 +76,7 @@ fn an_anonymous_device_belongs_to_the_user_of_its_order() {
         .with_order_records()
         .with_lasting_id()
         .by_user("kim");
-    for site in sites([laptop.from("Ad"), keyed_order(), copy("04T10:01", 1, 50)]) {
+    for site in in_every_order([laptop.from("Ad"), keyed_order(), copy("04T10:01", 1, 50)]) {
         assert_eq!(
             site.table(in_march(&["visitors", "users", "buyers"], &[], json!([]))),
             ": 2 1 1\n"
@@ -114,7 +94,7 @@ fn a_guessed_order_id_does_not_link_a_device_to_the_buyer() {
     let laptop = hit("2026-03-02T10:00:00Z", 2, "/")
         .with_order_records()
         .by_user("kim");
-    for site in sites([laptop, keyed_order(), copy("04T10:01", 1, 1)]) {
+    for site in in_every_order([laptop, keyed_order(), copy("04T10:01", 1, 1)]) {
         assert_eq!(site.table(in_march(&["users"], &[], json!([]))), ": 2\n");
     }
 }
@@ -125,7 +105,7 @@ fn a_device_with_its_own_user_is_not_divided_by_the_id_of_a_server() {
         .with_order_records()
         .with_lasting_id()
         .by_user("app-7");
-    for site in sites([login, keyed_order(), copy("04T10:01", 1, 50)]) {
+    for site in in_every_order([login, keyed_order(), copy("04T10:01", 1, 50)]) {
         assert_eq!(site.table(in_march(&["users"], &[], json!([]))), ": 1\n");
     }
 }

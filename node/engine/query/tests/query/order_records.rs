@@ -7,7 +7,7 @@ use ringtail_api_model::AnalysisKind;
 use ringtail_proto::{CurrencyCode, ExchangeRate, RateTable};
 use serde_json::{Value, json};
 
-use crate::site::{Hit, TestSite, hit, in_march, millis};
+use crate::site::{Hit, TestSite, hit, in_every_order, in_march, millis};
 
 const MICROS: i64 = 1_000_000;
 const SALES: [&str; 4] = ["orders", "gross_revenue", "refunds", "total_revenue"];
@@ -50,26 +50,14 @@ fn numbers(site: &TestSite, query: Value) -> Vec<i64> {
 /// Checks the [`SALES`] after each of the six orders in which three events can arrive.
 #[track_caller]
 fn check(hits: [Hit; 3], expected: [i64; 4]) {
-    for order in [
-        [0, 1, 2],
-        [0, 2, 1],
-        [1, 0, 2],
-        [1, 2, 0],
-        [2, 0, 1],
-        [2, 1, 0],
-    ] {
-        let mut site = TestSite::new("UTC");
-        for position in order {
-            site.send(&hits[position..=position]);
-            site.restart();
-        }
+    for (order, mut site) in in_every_order(hits).into_iter().enumerate() {
         assert_eq!(
             numbers(
                 site.at("2026-04-01T00:00:00Z"),
                 in_march(&SALES, &[], json!([]))
             ),
             expected,
-            "{order:?}"
+            "permutation {order}"
         );
     }
 }

@@ -655,3 +655,23 @@ pub(crate) fn in_march(metrics: &[&str], dimensions: &[&str], filters: Value) ->
     serde_json::json!({"site_id": "example.com", "date_range": ["2026-03-01", "2026-03-31"],
         "metrics": metrics, "dimensions": dimensions, "filters": filters})
 }
+
+/// Returns a site for each order in which three events can arrive.
+pub(crate) fn in_every_order(hits: [Hit; 3]) -> [TestSite; 6] {
+    [
+        [0, 1, 2],
+        [0, 2, 1],
+        [1, 0, 2],
+        [1, 2, 0],
+        [2, 0, 1],
+        [2, 1, 0],
+    ]
+    .map(|order| {
+        let mut site = TestSite::new("UTC");
+        for position in order {
+            site.send(&hits[position..=position]);
+            site.restart();
+        }
+        site
+    })
+}

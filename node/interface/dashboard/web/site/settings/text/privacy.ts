@@ -22,7 +22,7 @@ export const privacyText = localized(
           ? "Individual events and visits are kept forever."
           : `Individual events and visits are kept for ${days} ${plural(days, "day", "days")}.`,
       label: "Days to keep events",
-      hint: "Leave it empty to keep them forever. Older days keep only their totals.",
+      hint: "Leave it empty to keep them forever. Older days keep only their totals, and summaries of the visitors who have returned and of orders with later refunds.",
       confirmTitle: (days: number) => `Delete events older than ${days} ${plural(days, "day", "days")}`,
       confirm: "Delete older events",
       warning:
@@ -88,7 +88,7 @@ export const privacyText = localized(
           ? "Einzelne Ereignisse und Besuche werden unbegrenzt aufbewahrt."
           : `Einzelne Ereignisse und Besuche werden ${days} ${plural(days, "Tag", "Tage")} aufbewahrt.`,
       label: "Aufbewahrung in Tagen",
-      hint: "Lassen Sie das Feld leer, um Ereignisse unbegrenzt aufzubewahren. Von älteren Tagen bleiben nur die Summen.",
+      hint: "Lassen Sie das Feld leer, um Ereignisse unbegrenzt aufzubewahren. Von älteren Tagen bleiben nur die Summen sowie Zusammenfassungen zu wiedergekehrten Besuchern und später erstatteten Bestellungen.",
       confirmTitle: (days) => `Ereignisse löschen, die älter als ${days} ${plural(days, "Tag", "Tage")} sind`,
       confirm: "Ältere Ereignisse löschen",
       warning:
