@@ -1,6 +1,12 @@
 //! Google's Data API: finds the site of a property, and runs the translated queries as ordinary reports.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use jiff::{Timestamp, tz::TimeZone};
 use ringtail_api_model::{Metric, StatsRequest, StatsResponse};
@@ -42,7 +48,9 @@ impl DataApiService {
         request: RunReportRequest,
     ) -> Result<RunReportResponse, DataApiError> {
         let backend = self.authorize(caller, property_id(&request.property, "")?)?;
-        run_report(&backend, &request).await
+        backend
+            .with_one_kind_of_user(|| run_report(&backend, &request))
+            .await
     }
 
     /// Runs several reports on one property.
@@ -52,7 +60,9 @@ impl DataApiService {
         batch: BatchRunReportsRequest,
     ) -> Result<BatchRunReportsResponse, DataApiError> {
         let backend = self.authorize(caller, property_id(&batch.property, "")?)?;
-        batch_run_reports(&backend, &batch).await
+        backend
+            .with_one_kind_of_user(|| batch_run_reports(&backend, &batch))
+            .await
     }
 
     /// Runs a report on the last minutes.
@@ -62,7 +72,9 @@ impl DataApiService {
         request: RunRealtimeReportRequest,
     ) -> Result<RunRealtimeReportResponse, DataApiError> {
         let backend = self.authorize(caller, property_id(&request.property, "")?)?;
-        run_realtime_report(&backend, request).await
+        backend
+            .with_one_kind_of_user(|| run_realtime_report(&backend, request.clone()))
+            .await
     }
 
     /// Lists the dimensions and metrics. The name has the form `properties/1234/metadata`.
@@ -120,6 +132,8 @@ impl DataApiService {
             site,
             deadline: Instant::now() + CALL_TIMEOUT,
             people_deadline: Instant::now() + CALL_TIMEOUT / 2,
+            has_counted_people: AtomicBool::new(false),
+            counts_visitors: AtomicBool::new(false),
         })
     }
 }
@@ -132,6 +146,9 @@ struct SiteBackend<'a> {
     deadline: Instant,
     /// Counting people needs a scan. It ends early enough to leave time for counting visitors instead.
     people_deadline: Instant,
+    has_counted_people: AtomicBool,
+    /// Set once a query could not count people.
+    counts_visitors: AtomicBool,
 }
 
 impl ReportBackend for SiteBackend<'_> {
@@ -140,17 +157,19 @@ impl ReportBackend for SiteBackend<'_> {
     }
 
     async fn query(&self, query: StatsRequest) -> Result<StatsResponse, DataApiError> {
-        let Some(of_people) = with_users_for_visitors(&query) else {
+        let Some(users_query) = with_users_for_visitors(&query) else {
             return self.run(query, self.deadline).await;
         };
         // Imported totals, expired days and periods beyond the limits of a scan have only visitors.
-        if Instant::now() < self.people_deadline
-            && let Ok(response) = self.run(of_people, self.people_deadline).await
+        if !self.counts_visitors.load(Relaxed)
+            && let Ok(response) = self.run(users_query, self.people_deadline).await
             && !response.meta.imports_included
             && response.meta.imports_skip_reason.is_none()
         {
+            self.has_counted_people.store(true, Relaxed);
             return Ok(response);
         }
+        self.counts_visitors.store(true, Relaxed);
         let mut response = self.run(query, self.deadline).await?;
         response.meta.notes.push(DEVICES_NOTE.to_owned());
         Ok(response)
@@ -169,6 +188,16 @@ fn with_users_for_visitors(query: &StatsRequest) -> Option<StatsRequest> {
 }
 
 impl SiteBackend<'_> {
+    /// Runs a call, and repeats it with visitors if only some of its queries could count people.
+    async fn with_one_kind_of_user<F: Future>(&self, call: impl Fn() -> F) -> F::Output {
+        let response = call().await;
+        if self.has_counted_people.load(Relaxed) && self.counts_visitors.load(Relaxed) {
+            call().await
+        } else {
+            response
+        }
+    }
+
     async fn run(
         &self,
         query: StatsRequest,

@@ -96,12 +96,13 @@ impl VisitCounter<'_> {
         Ok(Some(groups))
     }
 
-    /// Returns the summaries that the later orders and refunds need before the visits up to a time expire.
+    /// Adds the summaries that the later orders and refunds need before the visits up to a time expire.
     pub(crate) fn summarize_orders(
         &self,
         links: Arc<UserLinks>,
         before: UnixMillis,
-    ) -> Result<Vec<Summary>, QueryError> {
+        summaries: &mut Vec<Summary>,
+    ) -> Result<(), QueryError> {
         let mut last_sales = BTreeMap::<String, Sale>::new();
         self.source
             .for_each_sale((before, UnixMillis(i64::MAX)), self.rows, &mut |sale| {
@@ -113,7 +114,7 @@ impl VisitCounter<'_> {
                 }
                 ControlFlow::Continue(())
             })?;
-        let (mut summaries, mut new) = (Vec::new(), Vec::new());
+        let mut new = Vec::new();
         for sale in last_sales.into_values() {
             match self.source.order_summary(&sale.order_id, self.rows)? {
                 Some(known) if known.needed_until_ms >= before.0 => {}
@@ -159,7 +160,7 @@ impl VisitCounter<'_> {
                 });
             }
         }
-        Ok(summaries)
+        Ok(())
     }
 
     /// Adds the values of those `orders` whose events are in a range.

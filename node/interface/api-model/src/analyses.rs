@@ -84,9 +84,10 @@ pub struct AnalysisMetadata {
     pub comparison_date_range: Option<[String; 2]>,
     /// The time zone of the site.
     pub timezone: String,
-    /// The time before which retention has replaced visits with summaries. People who stayed away for the whole retention
+    /// The time before which retention has deleted visits. People who stayed away for the whole retention
     /// count as new. Attribution knows only the campaigns of the last 90 days before this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
     pub expired_before: Option<String>,
 }
 

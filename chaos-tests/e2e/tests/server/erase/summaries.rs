@@ -69,6 +69,23 @@ async fn a_user_whose_logins_have_expired_remains_one_person_until_she_is_erased
     .await;
     wait_for_regulars([2, 3]).await;
 
+    // The Data API cannot count the people of expired days, so a comparison with them counts visitors in both periods.
+    let [week, month] =
+        ["7daysAgo", "30daysAgo"].map(|start| json!({"startDate": start, "endDate": "today"}));
+    for (ranges, expected) in [
+        (json!([week]), &["2"][..]),
+        (json!([week, month]), &["3", "4"]),
+    ] {
+        let request = json!({"metrics": [{"name": "totalUsers"}], "dateRanges": ranges});
+        let path = format!("/v1beta/properties/{SITE}:runReport");
+        let report = node.admin(Method::POST, &path, request).await;
+        let rows = report["rows"].as_array().unwrap().iter();
+        let mut found =
+            Vec::from_iter(rows.filter_map(|row| row["metricValues"][0]["value"].as_str()));
+        found.sort_unstable();
+        assert_eq!(found, expected);
+    }
+
     cli(&node, &["reprocess", "--site", SITE]);
     cli(&node, &["reprocess", "switch", "--site", SITE]);
     cli(&node, &["reprocess", "accept", "--site", SITE]);

@@ -91,15 +91,16 @@ impl RetentionJob {
             };
             engine.summarize(&info, replica, before, &|| weak_alive.strong_count() == 0)
         });
-        match computed.await.map_err(ApiError::internal)? {
+        let (summaries, is_complete) = match computed.await.map_err(ApiError::internal)? {
             // A retry would fail too, and the promise to delete comes first.
-            Err(error @ (QueryError::TooManyEvents | QueryError::TooManyRows(_))) => {
-                metrics::counter!("ringtail_retention_failures_total").increment(1);
-                tracing::warn!(site = %site.id, %error, "retention: the visits expire without summaries");
-                Ok(Vec::new())
-            }
-            summaries => Ok(summaries?),
+            Err(QueryError::TooManyEvents | QueryError::TooManyRows(_)) => (Vec::new(), false),
+            computed => computed?,
+        };
+        if !is_complete {
+            metrics::counter!("ringtail_retention_failures_total").increment(1);
+            tracing::warn!(site = %site.id, "retention: the site exceeds the limits of an analysis, so visits expire without summaries");
         }
+        Ok(summaries)
     }
 
     /// Adds the ids by which erasures find the summaries of users. The ledger has only their keys, so the ids come from the

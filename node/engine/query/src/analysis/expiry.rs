@@ -12,7 +12,8 @@ use crate::{QueryError, ReplicaView, ReportEngine, SiteInfo};
 
 impl ReportEngine {
     /// Returns the summaries with which reports about the days from `before` on stay the same once the earlier days expire.
-    /// The site must be closed to events before that time. New summaries of visitors lack their user ids.
+    /// The site must be closed to events before that time. New summaries can lack their user ids. The flag is false if the
+    /// new summaries of orders exceeded a limit and are missing.
     ///
     /// # Errors
     ///
@@ -23,7 +24,7 @@ impl ReportEngine {
         replica: ReplicaView<'_>,
         before: UnixMillis,
         is_cancelled: &(dyn Fn() -> bool + Sync),
-    ) -> Result<Vec<Summary>, QueryError> {
+    ) -> Result<(Vec<Summary>, bool), QueryError> {
         // The context requires a request, of which only the period is used.
         let request = AnalysisRequest {
             scope: AnalysisScope::new(&site.domain, DateRangeSpec::named("day"), Vec::new()),
@@ -39,13 +40,14 @@ impl ReportEngine {
             let links = context.user_links(counter)?;
             let of_visits = analyzer.summarize_visits(&links, before.0);
             let mut summaries = of_visits.map_err(|error| counter.scan_error(error))?;
-            match counter.summarize_orders(links, before) {
-                // Reports show the refunds without a summary as a remainder, and the people's summaries are still valid.
+            match counter.summarize_orders(links, before, &mut summaries) {
                 Err(QueryError::TooManyEvents | QueryError::TooManyRows(_))
-                    if counter.is_last_lane => {}
-                of_orders => summaries.extend(of_orders?),
+                    if counter.is_last_lane =>
+                {
+                    Ok((summaries, false))
+                }
+                outcome => outcome.map(|()| (summaries, true)),
             }
-            Ok(summaries)
         })
     }
 }

@@ -384,10 +384,11 @@ impl TestSite {
             rows: &self.rows,
             position: self.position(),
         };
-        let summaries = self
+        let (summaries, is_complete) = self
             .reports
             .summarize(&self.info, replica, millis(before), &|| false)
             .unwrap();
+        assert!(is_complete);
         self.store(&summaries);
         summaries
     }

@@ -6,9 +6,9 @@ use datafusion::arrow::{
     array::{ArrayRef, AsArray as _, Int64Array},
     datatypes::{Int64Type, UInt64Type},
 };
-use parking_lot::Mutex;
 use ringtail_proto::SiteId;
 use ringtail_scan::UserLinks;
+use tokio::{sync::Mutex, task::spawn_blocking};
 
 use super::{GroupScan, convert::site_runs, visit_columns::RowVisit};
 use crate::{
@@ -67,13 +67,21 @@ impl GroupScan {
     }
 
     async fn load_user_links(&self, site: SiteId) -> Result<Arc<UserLinks>> {
-        let snapshot = self.snapshot(site).await?;
-        let mut loaded = self.user_links.0.lock();
+        let mut loaded = self.user_links.0.lock().await;
         if let Some(links) = loaded.by_site.get(&site) {
             return Ok(Arc::clone(links));
         }
         let bytes_max = UserLinks::BYTES_MAX.saturating_sub(loaded.bytes);
-        let links = UserLinks::load(&snapshot.view, &snapshot.reader, bytes_max, &|| false);
+        let snapshot = self.snapshot(site).await?;
+        // Dropping this future drops `alive`, which cancels the loading.
+        let alive = Arc::new(());
+        let weak_alive = Arc::downgrade(&alive);
+        let links = spawn_blocking(move || {
+            UserLinks::load(&snapshot.view, &snapshot.reader, bytes_max, &|| {
+                weak_alive.strong_count() == 0
+            })
+        });
+        let links = links.await.map_err(unavailable)?;
         let Some(links) = links.map_err(unavailable)?.map(Arc::new) else {
             let message =
                 "there are too many users for the column person; omit it or select fewer sites";

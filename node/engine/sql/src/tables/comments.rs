@@ -41,7 +41,7 @@ fn of_events(column: &str) -> Option<&'static str> {
             "The site's reporting currency, or the event's own currency if there is no rate."
         }
         "person" => {
-            "The event's user, or else its visitor. Reports count as users those of the rows with a visitor. Do not sum."
+            "The event's user, or else its visitor. The distinct values in rows with a visitor are the users of reports. Do not sum."
         }
         "time" => "The time of the event.",
         "name" => "The name of the event, which is pageview for a page view.",

@@ -74,11 +74,10 @@ impl<'a> RowGroup<'a> {
             return Err(row.invalid(Field::Status, "contradicts the order's first row"));
         }
         let record = |event: FileEvent<'a>| FileRecord::Event(first.correct_placeholders(event));
-        let mut own_id = None;
         if event.name == "purchase" && first.has_placeholder_order() {
             event.extras.order_id = order_ids.derive(first, &event);
-            // An earlier import may have stored the sale under the placeholder, and then only its event id matches.
-            own_id = Some(event.id.clone()).filter(|id| !id.is_empty());
+            // The column of event ids often repeats the placeholder.
+            event.id = Default::default();
             let problem = "does not identify an order, so the sale is an order of its own";
             sink(
                 line,
@@ -134,9 +133,7 @@ impl<'a> RowGroup<'a> {
             if let Some(statements) = statements {
                 statements.order(self, &mut event, &mut refund)?;
             }
-            if let Some(id) = own_id {
-                event.id = id;
-            }
+
             for event in [event].into_iter().chain(refund) {
                 sink(line, record(event));
             }

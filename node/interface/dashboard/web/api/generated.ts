@@ -115,7 +115,7 @@ export type AnalysisMetadata = {
   as_of: string;
   comparison_date_range: [string, string] | null;
   date_range: [string, string];
-  expired_before: string | null;
+  expired_before?: string;
   generation: number;
   is_fresh: boolean;
   pending_late: number;
