@@ -92,6 +92,13 @@ impl EventFlags {
     /// All nodes of the ring had feature level 10 when the event arrived. If it states an order with a key, a browser's copy
     /// gets its properties and its user, and must agree with it to supply an earlier visit.
     pub const KEYED_ORDERS: u32 = 1 << 14;
+    /// All nodes of the ring had feature level 11 when the event arrived. If it came with a key, an event without one can
+    /// take its place only by stating the same. The next two flags have no effect without this one.
+    pub const GUESSED_IDS: u32 = 1 << 15;
+    /// A sender with a key chose the event's id, and the id is not random.
+    pub const KEYED_ID: u32 = 1 << 16;
+    /// A sender without a key chose the event's id, and the id is not random.
+    pub const KEYLESS_ID: u32 = 1 << 17;
 
     /// Adds the flags that the rules of a generation set on all events. The rules of level 9 build on those of level 7,
     /// so they do not apply to older events.
@@ -117,6 +124,24 @@ impl EventFlags {
     #[must_use]
     pub const fn uses_keyed_orders(self) -> bool {
         self.uses_order_records() && self.0 & Self::KEYED_ORDERS != 0
+    }
+
+    /// See [`Self::GUESSED_IDS`].
+    #[must_use]
+    pub const fn detects_guessed_ids(self) -> bool {
+        self.0 & Self::GUESSED_IDS != 0
+    }
+
+    /// See [`Self::KEYED_ID`].
+    #[must_use]
+    pub const fn has_keyed_id(self) -> bool {
+        self.detects_guessed_ids() && self.0 & Self::KEYED_ID != 0
+    }
+
+    /// See [`Self::KEYLESS_ID`].
+    #[must_use]
+    pub const fn has_keyless_id(self) -> bool {
+        self.detects_guessed_ids() && self.0 & Self::KEYLESS_ID != 0
     }
 
     /// See [`Self::SUMMARY`].

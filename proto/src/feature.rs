@@ -151,4 +151,9 @@ features! {
         /// [`EventFlags::KEYED_ORDERS`](crate::EventFlags::KEYED_ORDERS).
         KeyedOrders,
     }
+    11 => {
+        /// Events with a key that count although someone has guessed their ids. See
+        /// [`EventFlags::GUESSED_IDS`](crate::EventFlags::GUESSED_IDS).
+        GuessedIds,
+    }
 }

@@ -56,6 +56,10 @@ pub struct OrderDetails {
     /// [`EventFlags::KEYED_ORDERS`](crate::EventFlags::KEYED_ORDERS).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keyed_properties: Option<BTreeMap<String, String>>,
+    /// Whether a copy with another name must agree with the order to represent it. Only the ledger sets this, for each
+    /// event with a key and [`EventFlags::GUESSED_IDS`](crate::EventFlags::GUESSED_IDS).
+    #[serde(skip_serializing_if = "Not::not")]
+    pub protects_name: bool,
 }
 
 /// The status of an order. If two statements have the same time, the later variant wins.

@@ -222,3 +222,26 @@ async fn a_browser_supplies_only_the_visit_of_an_order_with_a_key() {
         json!([["(unknown)", 1]])
     );
 }
+
+#[tokio::test]
+async fn a_guessed_event_id_does_not_hide_the_revenue_of_a_server() {
+    let node = node_with_site(Host::InProcess, "UTC", &[]).await;
+    let revenue = json!({"amount": 50, "currency": "USD"});
+    for event in [
+        json!({"n": "upgrade", "id": "1"}),
+        json!({"n": "upgrade", "id": "2", "$": revenue}),
+    ] {
+        assert_eq!(beacon(&node, event).await, 202);
+    }
+    let sales = json!(
+        ["1", "2"]
+            .map(|id| json!({"name": "upgrade", "id": id, "user_id": "kim", "revenue": revenue}))
+    );
+    for accepted in [1, 0] {
+        assert_eq!(batch(&node, sales.clone()).await["accepted"], accepted);
+    }
+    assert_eq!(
+        amounts(&node, "event:name", "total_revenue").await,
+        json!([["upgrade", "$100.00"]])
+    );
+}

@@ -193,6 +193,7 @@ pub(crate) fn mark_rules(events: &mut [Event], metadata_view: &MetadataView) {
         (Feature::Extras, EventFlags::EXTRAS),
         (Feature::OrderRecords, EventFlags::ORDER_RECORDS),
         (Feature::KeyedOrders, EventFlags::KEYED_ORDERS),
+        (Feature::GuessedIds, EventFlags::GUESSED_IDS),
     ];
     let enabled = rules
         .into_iter()

@@ -65,6 +65,7 @@ impl SalesCounter<'_> {
             ScanOutcome::Unavailable(reason) => return Err(reason),
         };
         result.overflow_events = result.overflow_events.max(sales.overflow_events);
+        result.lacks_visits |= sales.lacks_visits;
         let rows = result.rows.iter().zip(0..);
         let known: HashMap<_, usize> = rows
             .map(|(row, position)| ((row.bucket, row.values.clone()), position))
@@ -100,7 +101,7 @@ impl SalesCounter<'_> {
         let mut result = SpanResult::empty(plan, Denominators::default(), GroupVisitors::default());
         let labeler = Labeler::new(plan, visits.source);
         let currency = visits.site.currency.as_ref().map(|currency| currency.code);
-        for ((bucket, values), sums) in self.sums(&mut result.overflow_events)? {
+        for ((bucket, values), sums) in self.sums(&mut result)? {
             let metrics = plan
                 .metrics
                 .iter()
@@ -115,9 +116,10 @@ impl SalesCounter<'_> {
         Ok(result)
     }
 
+    /// Returns the sums of each row, and records their accuracy in `result`.
     fn sums(
         &self,
-        overflow_events: &mut u64,
+        result: &mut SpanResult,
     ) -> Result<HashMap<(usize, Vec<RowValue>), SalesSums>, QueryError> {
         let (item_filter, filter) = self.plan.filters.to_filter().split_items();
         let values = self
@@ -143,7 +145,7 @@ impl SalesCounter<'_> {
         let attribution = if fields.is_empty() && filter.is_everything() {
             Attribution::new()
         } else {
-            self.attribute(filter.clone(), fields.clone(), overflow_events)?
+            self.attribute(filter.clone(), fields.clone(), &mut result.overflow_events)?
         };
         let (currency, rows_max) = (
             self.visits.site.currency.as_ref(),
@@ -174,6 +176,7 @@ impl SalesCounter<'_> {
             .transpose()?;
         self.for_each_sale(&mut |bucket, sale| {
             let summarized = self.visits.summarized_groups(sale, &filter, &fields)?;
+            result.lacks_visits |= summarized.is_some() && filter.tests_other_events();
             let scanned = sale.origin.and_then(|origin| attribution.get(&origin.mark));
             for group in summarized.as_ref().or(scanned).unwrap_or(&unattributed) {
                 let mut rows: BTreeMap<Vec<RowValue>, Vec<&EventItem>> = BTreeMap::new();

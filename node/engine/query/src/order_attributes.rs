@@ -70,7 +70,9 @@ impl VisitCounter<'_> {
         filter: &Filter,
         fields: &[Field],
     ) -> Result<Option<Vec<Vec<RowValue>>>, QueryError> {
-        if !has_expired_origin(sale, self.source.expired_before().0) {
+        if fields.is_empty() && filter.is_everything()
+            || !has_expired_origin(sale, self.source.expired_before().0)
+        {
             return Ok(None);
         }
         let summary = self.source.order_summary(&sale.order_id, self.rows)?;

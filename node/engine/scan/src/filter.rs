@@ -140,6 +140,19 @@ impl Filter {
         }
     }
 
+    /// Returns true if the filter contains a [`Self::HasDone`].
+    #[must_use]
+    pub fn tests_other_events(&self) -> bool {
+        match self {
+            Self::All(children) | Self::Any(children) => {
+                children.iter().any(Self::tests_other_events)
+            }
+            Self::Not(child) => child.tests_other_events(),
+            Self::HasDone(_) => true,
+            Self::Value(..) => false,
+        }
+    }
+
     /// Returns true if the filter has no conditions.
     #[must_use]
     pub fn is_everything(&self) -> bool {

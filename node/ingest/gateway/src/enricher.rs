@@ -14,7 +14,7 @@ use crate::{
     agents::{Agent, Agents},
     counters::Counters,
     countries::Countries,
-    event_ids::{EventIds, keyless_event_id},
+    event_ids::{EventIds, is_guessable, keyless_event_id},
     ignored_events::IgnoredEventLog,
     page::Page,
     recent_drops::RecentDrops,
@@ -283,6 +283,12 @@ impl<'w> StepContext<'w, '_> {
             id = keyless_event_id(id);
         } else if !hit.is_trusted && hit.extras.is_some() && hit.role() == EventRole::Order {
             id.0 = !id.0;
+        } else if is_guessable(id) {
+            self.builder.flags.0 |= if hit.is_trusted {
+                EventFlags::KEYED_ID
+            } else {
+                EventFlags::KEYLESS_ID
+            };
         }
         Ok(Event {
             id,

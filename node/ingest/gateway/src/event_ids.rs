@@ -86,6 +86,11 @@ pub fn keyless_event_id(id: EventId) -> EventId {
     }
 }
 
+/// Returns false for the versions of UUIDs that are random, which include the ids that the gateway generates.
+pub(crate) const fn is_guessable(id: EventId) -> bool {
+    !matches!(id.0 >> 76 & 0xf, 4 | 7)
+}
+
 /// Returns the id unless it is zero, which means that none was sent.
 pub(crate) fn non_zero_id(id: EventId) -> Option<EventId> {
     (id.0 != 0).then_some(id)

@@ -3,7 +3,7 @@
 use std::{collections::HashMap, sync::Arc};
 
 use ringtail_analytics::{SiteView, Summary};
-use ringtail_metadata::{ErasureStage, Site};
+use ringtail_metadata::Site;
 use ringtail_partition::ViewAt;
 use ringtail_proto::{
     ErrorKind, Event, Feature, LogIndex, SiteId, UnixMillis, subject_hash::key_of,
@@ -25,13 +25,10 @@ impl RetentionJob {
     pub(super) fn awaits_erasure(&self, site: SiteId) -> bool {
         let view = self.metadata.view();
         view.has_feature(Feature::Summaries)
-            && view.erasures().iter().any(|it| {
-                it.site == site
-                    && matches!(
-                        it.stage,
-                        ErasureStage::Requested | ErasureStage::Resolved | ErasureStage::Building
-                    )
-            })
+            && view
+                .erasures()
+                .iter()
+                .any(|it| it.site == site && it.is_visible())
     }
 
     /// Stores the summaries of the closed days before that of `before`. Repeating it changes nothing.

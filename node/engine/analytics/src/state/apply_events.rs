@@ -139,20 +139,14 @@ impl SiteState {
         let flags = EventFlags(event.flags).with_rules(self.flags);
         let has_own_time = EventFlags(event.flags).has_own_time() && event.time_ms != 0;
         let is_closed = time_ms < self.expiry.applied.closed_before.0;
-        let is_known = !is_import
-            && (self.dedup.find(id, self.leader_time, rows)?.is_some()
-                || has_own_time
-                    && !is_closed
-                    && self
-                        .timed_ids
-                        .contains(id, event.time_ms, self.leader_time, rows)?);
+        let own_time_ms = (has_own_time && !is_closed).then_some(event.time_ms);
+        let is_known = !is_import && self.knows_id(id, own_time_ms, rows)?;
         let validate = || EventFields::validate(event, id, flags, tables, time_ms);
-        if is_known
-            && !(flags.uses_order_records()
-                && event.extras_plus_one != 0
-                && self.is_new_keyed_sale(validate(), rows)?)
-        {
-            return Ok(Verdict::Duplicate);
+        if is_known {
+            let is_new = |fields| self.is_new_despite_id(&fields, own_time_ms, rows);
+            if !validate().map_or(Ok(false), is_new)? {
+                return Ok(Verdict::Duplicate);
+            }
         }
         let names_line = is_import && EventFlags(event.flags).names_line();
         // A checkpoint deletes the permanent ids of closed hours, and a verdict must not depend on its timing.
@@ -186,11 +180,8 @@ impl SiteState {
             Verdict::Duplicate | Verdict::Summary => return Ok(verdict),
             Verdict::Accepted | Verdict::Late => {}
         }
-        if !is_import && !is_known {
-            self.dedup.insert(id, self.leader_time, self.index);
-            if has_own_time {
-                self.timed_ids.insert(id, event.time_ms, self.leader_time);
-            }
+        if !is_import {
+            self.record_id(&fields, own_time_ms, is_known);
         }
         if names_line {
             self.lines.insert(id, event, self.leader_time);

@@ -4,6 +4,7 @@ mod apply_command;
 mod apply_events;
 mod batch_tables;
 mod checkpoint;
+mod duplicates;
 mod erasure;
 pub(crate) mod error;
 mod event_fields;

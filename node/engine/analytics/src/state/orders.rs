@@ -42,17 +42,13 @@ pub(super) struct LedgerEffect {
 }
 
 impl SiteState {
-    /// Returns true if an event came with a key and its order does not have it yet. Such an event counts although its id
-    /// is known, because anyone can send an event whose id is the next order number.
+    /// Returns true if an event came with a key and its order does not have it yet.
     pub(super) fn is_new_keyed_sale(
         &self,
-        event: Option<EventFields<'_>>,
+        event: &EventFields<'_>,
         rows: &dyn RowReader,
     ) -> Result<bool, StateError> {
-        let Some((id, input)) = event
-            .as_ref()
-            .and_then(|event| self.order_input(event, event.role()))
-        else {
+        let Some((id, input)) = self.order_input(event, event.role()) else {
             return Ok(false);
         };
         Ok(input.event().is_trusted
@@ -132,6 +128,7 @@ impl SiteState {
         }
         let mut details = details.unwrap_or_default();
         let is_protected = extras.trusted && EventFlags(fields.flags).uses_keyed_orders();
+        details.protects_name = is_protected && EventFlags(fields.flags).detects_guessed_ids();
         details.keyed_properties = is_protected.then(|| {
             let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
             // A duplicate key counts with its first value.

@@ -13,8 +13,6 @@ use super::{
 };
 use crate::{QueryError, error::invalid, period::TimeRange};
 
-const LOOKBACK_DAYS_MAX: usize = 365;
-
 impl AnalysisContext<'_> {
     pub(super) fn attribution(
         &self,
@@ -68,7 +66,7 @@ impl AnalysisContext<'_> {
             lookback_ms: bounded(
                 "lookback_days",
                 options.lookback_days.unwrap_or(30),
-                1..=LOOKBACK_DAYS_MAX,
+                1..=AttributionQuery::LOOKBACK_DAYS_MAX,
             )? as i64
                 * DAY_MS,
             grouping: self.grouping(dimension)?,

@@ -149,3 +149,18 @@ fn many_devices_without_a_key_do_not_take_an_order_from_its_visit() {
         "Ad: 1\n"
     );
 }
+
+#[test]
+fn a_guessed_copy_with_another_name_leaves_the_revenue_with_the_name_of_the_order() {
+    let guess = |visitor, name| copy("04T10:01", visitor, 1).named(name);
+    for site in in_every_order([
+        keyed_order(),
+        guess(1, "pageview"),
+        guess(2, "Order Completed"),
+    ]) {
+        assert_eq!(
+            site.table(in_march(&["orders"], &["event:name"], json!([]))),
+            "purchase: 1\n"
+        );
+    }
+}

@@ -152,7 +152,10 @@ impl Hit {
     }
 
     pub(crate) fn with_order_records(mut self) -> Self {
-        self.flags |= EventFlags::EXTRAS | EventFlags::ORDER_RECORDS | EventFlags::KEYED_ORDERS;
+        self.flags |= EventFlags::EXTRAS
+            | EventFlags::ORDER_RECORDS
+            | EventFlags::KEYED_ORDERS
+            | EventFlags::GUESSED_IDS;
         self
     }
 

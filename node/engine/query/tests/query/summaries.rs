@@ -166,3 +166,45 @@ fn a_summary_lasts_only_while_its_person_is_active_on_a_kept_day() {
         assert_eq!(site.summary_rows(), expected, "on day {today}");
     }
 }
+
+#[test]
+fn the_longest_lookback_credits_an_expired_visit() {
+    let click = hit("2025-04-01T10:00:00Z", 1, "/")
+        .with_order_records()
+        .with_lasting_id()
+        .from("Ad");
+    let mut site = site_with(&[
+        click,
+        view(20, 1).named("purchase").with_revenue("EUR", 9),
+        hit(NOW, 999, "/"),
+    ]);
+    let rows = |site: &TestSite| {
+        site.analysis(AnalysisKind::Attribution, json!({"lookback_days": 365}))["rows"].take()
+    };
+    let expected = rows(&site);
+    assert_eq!(expected[0]["label"], "Ad");
+    site.summarize(&midnight(1));
+    site.expire_with(&midnight(1), true);
+    assert_eq!(rows(&site), expected);
+}
+
+#[test]
+fn refunds_under_a_filter_on_the_events_of_an_expired_visit_are_not_exact() {
+    let order = view(1, 1)
+        .named("purchase")
+        .with_revenue("EUR", 9)
+        .with_extras(json!({"order_id": "1"}));
+    let mut site = site_with(&[
+        view(1, 1),
+        order.clone().later(20 * 86_400).named("refund"),
+        order,
+        hit(NOW, 999, "/"),
+    ]);
+    site.summarize(&midnight(10));
+    site.expire_with(&midnight(10), true);
+    let page = json!(["is", "event:page", ["/"]]);
+    for (filter, is_exact) in [(json!(["has_done", page]), false), (page, true)] {
+        let query = json!({"site_id": "example.com", "date_range": ["2026-03-10", "2026-03-31"], "metrics": ["refunds"], "filters": [filter]});
+        assert_eq!(site.query(query)["meta"]["is_exact"], is_exact);
+    }
+}

@@ -39,6 +39,11 @@ pub struct AttributionQuery<'a> {
     pub cell: Option<(TouchModel, String)>,
 }
 
+impl AttributionQuery<'_> {
+    /// The longest lookback.
+    pub const LOOKBACK_DAYS_MAX: usize = 365;
+}
+
 /// A rule that selects the visits that share a conversion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TouchModel {

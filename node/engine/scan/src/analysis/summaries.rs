@@ -13,7 +13,7 @@ use ringtail_analytics::{
 
 use super::{
     analyzer::Analyzer,
-    attribution::campaign_clicks,
+    attribution::{AttributionQuery, campaign_clicks},
     conversions::ConversionReader,
     visit::{ALL_TIME, Visit},
     window::Window,
@@ -21,7 +21,7 @@ use super::{
 use crate::{Field, Filter, ScanError, UserLinks, field::Attribute};
 
 /// How long after their expiry visits remain touches for attribution.
-const TOUCH_MS_MAX: i64 = 90 * DAY_MS;
+const TOUCH_MS_MAX: i64 = AttributionQuery::LOOKBACK_DAYS_MAX as i64 * DAY_MS;
 /// The longest time until a summary is renewed. The archive keeps a replaced summary for this long.
 const RENEWAL_MS: i64 = 30 * DAY_MS;
 /// The maximum size of the touches in one summary. The earliest ones are dropped.

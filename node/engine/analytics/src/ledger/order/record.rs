@@ -248,6 +248,10 @@ impl OrderRecord {
         } else {
             COPY_DELAY_MS_MAX
         };
+        let protected_name = self
+            .placement()
+            .filter(|it| it.details.protects_name)
+            .map(|it| &it.name);
         let mut copies = Vec::from_iter(self.statements.iter().filter(|it| it.is_counted));
         copies.sort_by_cached_key(|it| {
             let may_be_guessed = self.may_be_guessed(&it.event);
@@ -258,6 +262,8 @@ impl OrderRecord {
             };
             let period = placed_ms - lead_ms_max..=placed_ms + delay_ms_max;
             (
+                // The copy would move the revenue away from the goals of the order's own name.
+                may_be_guessed && protected_name.is_some_and(|name| *name != it.name),
                 !it.placed_ms.is_some_and(|ms| period.contains(&ms)),
                 !it.is_purchase(),
                 it.event.sender,

@@ -27,7 +27,10 @@ use crate::{
     id_hash::IdSet,
     ledger::{LedgerErasure, LedgerKeys, key_of, spellings},
     rows::minute::minute_number,
-    state::{BatchTables, effective_time, event_fields::EventFields, hot_runs::HotRuns},
+    state::{
+        BatchTables, duplicates::IdMarkers, effective_time, event_fields::EventFields,
+        hot_runs::HotRuns,
+    },
     visit::{event_run::EventRun, hit_sum::HitKind},
     zone::MINUTE_MS,
 };
@@ -157,8 +160,9 @@ impl Excerpt {
         for ((old, new), event) in old?.into_iter().zip(new?).zip(&events.events) {
             match (is_counted(old), is_counted(new)) {
                 (true, false) => {
-                    let role = self.record_ledger_keys(event, batch);
-                    self.record_erased(event, role, leader_time, events.import.is_some());
+                    if let Some(fields) = self.record_ledger_keys(event, batch) {
+                        self.record_erased(event, &fields, leader_time, events.import.is_some());
+                    }
                 }
                 (true, true) if self.is_affected(event) => {
                     self.record_ledger_keys(event, batch);
@@ -182,17 +186,17 @@ impl Excerpt {
         Ok(())
     }
 
-    /// Records the order and the user of a counted event, and returns its role.
-    fn record_ledger_keys(&mut self, event: &StoredEvent, batch: &EventBatch) -> EventRole {
+    /// Records the order and the user of a counted event, and returns its fields.
+    fn record_ledger_keys<'b>(
+        &mut self,
+        event: &StoredEvent,
+        batch: &'b EventBatch,
+    ) -> Option<EventFields<'b>> {
         let (flags, tables) = (
             EventFlags(event.flags).with_rules(self.old.state().flags),
             BatchTables::from_batch(batch),
         );
-        let Some(fields) =
-            EventFields::validate(event, event.id().hash(), flags, tables, event.time_ms)
-        else {
-            return EventRole::Plain;
-        };
+        let fields = EventFields::validate(event, event.id().hash(), flags, tables, event.time_ms)?;
         if !fields.user_id.is_empty() {
             self.ledger_keys.people.insert(key_of(fields.user_id));
         }
@@ -209,7 +213,7 @@ impl Excerpt {
                 .orders
                 .extend(spellings(&extras.order_id, other_ids).map(|id| key_of(id.as_bytes())));
         }
-        fields.role()
+        Some(fields)
     }
 
     /// Returns the changes to the stored orders and people.
@@ -221,19 +225,24 @@ impl Excerpt {
     fn record_erased(
         &mut self,
         event: &StoredEvent,
-        role: EventRole,
+        fields: &EventFields<'_>,
         leader_time: UnixMillis,
         is_import: bool,
     ) {
         let id = event.id().hash();
-        if role.is_counted() {
+        if fields.role().is_counted() {
             self.erased
                 .push((event.visitor, effective_time(event, leader_time)));
         }
         if is_import {
             self.erased_ids.add_line(id, event, leader_time)
         } else {
-            self.erased_ids.add_event(id, event, leader_time)
+            let flags = EventFlags(event.flags);
+            let markers = (flags.has_keyed_id() || flags.has_keyless_id())
+                .then(|| IdMarkers::of(fields).all());
+            for id in markers.into_iter().flatten().chain([id]) {
+                self.erased_ids.add_event(id, event, leader_time);
+            }
         }
     }
 

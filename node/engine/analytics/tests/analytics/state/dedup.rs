@@ -1,6 +1,6 @@
 //! Tests that an event id counts once per site for as long as events of its time are accepted.
 
-use ringtail_proto::{DropReason, EventId, HourStart, SiteRow, Verdict};
+use ringtail_proto::{DropReason, EventFlags, EventId, HourStart, SiteRow, Verdict};
 
 use super::support::{HOUR, Hit, MONDAY, TestSite, settings, view};
 
@@ -127,4 +127,49 @@ fn an_event_is_found_by_its_id_with_the_index_of_first_acceptance() {
         (visit.first.0, visit.last.0),
         (MONDAY + HOUR, MONDAY + HOUR)
     );
+}
+
+/// Returns an event with the id 1001, and with one of the flags that say who chose that id.
+fn numbered(flag: u32, name: &str, euros: Option<i64>, user: Option<&str>) -> Hit {
+    Hit {
+        id: 1001,
+        name: name.to_owned(),
+        revenue: euros.map(|euros| (euros * 1_000_000, "EUR")),
+        user_id: user.map(str::to_owned),
+        uses_extras: true,
+        flags: EventFlags::ORDER_RECORDS | EventFlags::OWN_TIME | EventFlags::GUESSED_IDS | flag,
+        ..view(flag.into(), MONDAY, "/")
+    }
+}
+
+#[test]
+fn an_event_without_a_key_hides_one_with_a_key_only_by_stating_the_same() {
+    let keyed = |name, euros| numbered(EventFlags::KEYED_ID, name, euros, Some("kim"));
+    let keyless = |name, euros, user| numbered(EventFlags::KEYLESS_ID, name, euros, user);
+    for (first, second, events) in [
+        (keyless("sale", None, None), keyed("sale", Some(50)), 2),
+        (keyless("sale", Some(1), None), keyed("sale", Some(50)), 2),
+        (keyless("other", Some(50), None), keyed("sale", Some(50)), 2),
+        (keyless("sale", Some(50), None), keyed("sale", Some(50)), 1),
+        (keyless("signup", None, None), keyed("signup", None), 2),
+        (
+            keyless("signup", None, Some("kim")),
+            keyed("signup", None),
+            1,
+        ),
+        (keyed("sale", Some(50)), keyless("sale", Some(1), None), 1),
+        (keyed("sale", Some(50)), keyed("sale", Some(60)), 1),
+    ] {
+        let (mut site, hits) = (TestSite::with_settings(settings(30)), [first, second]);
+        for hours in [0, 1, 10 * 24] {
+            site.apply_at(MONDAY + hours * HOUR, &hits);
+            site.checkpoint();
+            site.restart();
+            assert_eq!(
+                site.total(|cell| cell.events),
+                events,
+                "after {hours} hours: {hits:?}"
+            );
+        }
+    }
 }
