@@ -12,6 +12,7 @@
 
 mod casts;
 mod catalog;
+mod distinct_counts;
 mod distributed;
 mod engine;
 mod error;

@@ -12,7 +12,7 @@ use datafusion::{
 use crate::{
     casts::PostgresCasts,
     catalog::{self, DATABASE, PUBLIC, UTC},
-    distributed,
+    distinct_counts, distributed,
     limits::growth,
     local_time::{AtTimeZone, TimeArithmetic},
     named_cast, semantics,
@@ -41,7 +41,7 @@ pub(crate) fn base_states(threads: usize) -> EngineResult<BaseStates> {
     options.execution.skip_physical_aggregate_schema_check = true;
     let context = SessionContext::new_with_config(config);
     catalog::register(&context)?;
-    let mut local_state = context.state();
+    let mut local_state = distinct_counts::replace_rule(context.state());
     growth::register(&mut local_state)?;
     semantics::register(&mut local_state)?;
     local_state.add_analyzer_rule(Arc::new(PostgresCasts));
