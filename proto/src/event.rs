@@ -93,12 +93,15 @@ impl EventFlags {
     /// gets its properties and its user, and must agree with it to supply an earlier visit.
     pub const KEYED_ORDERS: u32 = 1 << 14;
     /// All nodes of the ring had feature level 11 when the event arrived. If it came with a key, an event without one can
-    /// take its place only by stating the same. The next two flags have no effect without this one.
+    /// take its place only if both have the same content. The next two flags have no effect without this one.
     pub const GUESSED_IDS: u32 = 1 << 15;
-    /// A sender with a key chose the event's id, and the id is not random.
+    /// A sender with a key chose the event's id, and the id is not a random UUID.
     pub const KEYED_ID: u32 = 1 << 16;
-    /// A sender without a key chose the event's id, and the id is not random.
+    /// A sender without a key chose the event's id, and the id is not a random UUID.
     pub const KEYLESS_ID: u32 = 1 << 17;
+    /// All nodes of the ring had feature level 11 when the event arrived. From this event on, each hour of its site keeps up to
+    /// 250,000 distinct values of a dimension instead of 10,000.
+    pub const MANY_VALUES: u32 = 1 << 18;
 
     /// Adds the flags that the rules of a generation set on all events. The rules of level 9 build on those of level 7,
     /// so they do not apply to older events.
@@ -142,6 +145,12 @@ impl EventFlags {
     #[must_use]
     pub const fn has_keyless_id(self) -> bool {
         self.detects_guessed_ids() && self.0 & Self::KEYLESS_ID != 0
+    }
+
+    /// See [`Self::MANY_VALUES`].
+    #[must_use]
+    pub const fn keeps_many_values(self) -> bool {
+        self.0 & Self::MANY_VALUES != 0
     }
 
     /// See [`Self::SUMMARY`].

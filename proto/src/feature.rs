@@ -155,5 +155,7 @@ features! {
         /// Events with a key that count although someone has guessed their ids. See
         /// [`EventFlags::GUESSED_IDS`](crate::EventFlags::GUESSED_IDS).
         GuessedIds,
+        /// Hours that keep far more distinct values. See [`EventFlags::MANY_VALUES`](crate::EventFlags::MANY_VALUES).
+        ManyValues,
     }
 }

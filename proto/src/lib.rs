@@ -13,6 +13,7 @@ mod extras;
 mod feature;
 mod ids;
 mod import_period;
+mod memory_budget;
 mod order_details;
 mod page_name;
 mod page_pattern;
@@ -43,6 +44,7 @@ pub use ids::{
     UnixMillis, VisitorId,
 };
 pub use import_period::ImportPeriod;
+pub use memory_budget::{MemoryBudget, OutOfMemory, Reservation};
 pub use order_details::{OrderDetails, OrderStatus};
 pub use page_name::page_name;
 pub use page_pattern::{matches_page, matches_page_exactly};

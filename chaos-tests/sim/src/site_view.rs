@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use ringtail_analytics::SiteView;
 use ringtail_partition::{Partitions, ViewAt};
 use ringtail_proto::{Generation, LogIndex, SiteGeneration, SiteId, UnixMillis};
-use ringtail_query::{ReplicaPosition, ReplicaView, ReportEngine, SiteInfo, parse_query};
+use ringtail_query::{
+    ReplicaPosition, ReplicaView, ReportEngine, ReportMemory, SiteInfo, parse_query,
+};
 use serde_json::Value;
 
 use super::clock::EPOCH_MS;
@@ -95,7 +97,11 @@ impl<'a> SimSiteView<'a> {
             rows: reader,
             position,
         };
-        let response = ReportEngine::new(0).query(&request, &self.info, replica, now, &|| false)?;
+        let response = ReportEngine::new(ReportMemory {
+            query_bytes_max: 1 << 30,
+            cache_bytes_max: 0,
+        })
+        .query(&request, &self.info, replica, now, &|| false)?;
         Ok(serde_json::to_value(response)?)
     }
 }

@@ -87,7 +87,7 @@ documented_settings! {
         /// The number of threads each for HTTP, site actors and SQL, 1 to 256.
         pub threads: usize,
         /// The memory in bytes that the node aims to stay within, at least 536870912. Sites are evicted when usage
-        /// approaches it.
+        /// approaches it. Reports and SQL share up to half of it.
         pub memory_bytes_max: u64,
         /// The events per second that this node accepts for one site, with bursts of twice as many; 0 for no limit.
         pub site_events_per_second_max: u32,
@@ -145,7 +145,7 @@ documented_settings! {
         /// Checkpointed events are archived after at most this many seconds, 1 to 86400.
         pub archive_seal_seconds_max: u64,
         /// The memory in bytes for all SQL statements on this node, at least 16777216. The statements of one key may
-        /// use half of it.
+        /// use half of it. They also count against `memory_bytes_max`.
         pub sql_memory_bytes_max: u64,
         /// An SQL statement is cancelled unless it has run and its result was read within this many seconds, 1 to
         /// 86400.

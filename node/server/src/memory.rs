@@ -12,6 +12,7 @@ use ringtail_checkpoint::EmbeddedOptions;
 use ringtail_history::HistoryOptions;
 use ringtail_log::LogOptions;
 use ringtail_partition::Partitions;
+use ringtail_query::ReportMemory;
 use ringtail_runtime::JobRunner;
 
 /// The memory of a busy node that does not shrink with the limit: code, rules, connections and buffers.
@@ -27,7 +28,9 @@ const MEMTABLE_BYTES_MIN: u64 = 1 << 20;
 /// A smaller cache would not hold the entries that are being replicated and applied.
 const LOG_CACHE_BYTES_MIN: u64 = 512 << 10;
 /// This is sufficient for the dashboards of a few hundred sites.
-const REPORT_CACHE_BYTES_MAX: u64 = 64 << 20;
+const REPORT_CACHE_BYTES_MAX: u64 = 512 << 20;
+/// With less memory, the reports of one dashboard could not run concurrently.
+const QUERY_BYTES_MIN: u64 = 128 << 20;
 /// One pending request is allowed for each 512 KiB of the limit. It takes about 30 KiB with its connection.
 const BYTES_PER_PENDING_REQUEST: u64 = 512 << 10;
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -37,7 +40,7 @@ const INTERVAL: Duration = Duration::from_millis(500);
 pub(crate) struct MemoryLimit(pub(crate) u64);
 
 impl MemoryLimit {
-    /// Returns three quarters of the memory of the machine or container. The rest is left to SQL and the page cache.
+    /// Returns three quarters of the memory of the machine or container. The rest is left to the page cache.
     pub(crate) fn default_bytes() -> u64 {
         system::memory_bytes().map_or(FALLBACK_LIMIT, |bytes| (bytes / 4 * 3).max(LIMIT_MIN))
     }
@@ -87,9 +90,12 @@ impl MemoryLimit {
         }
     }
 
-    /// Returns the cache size for the report engine, which uses 3.5 times as much in total.
-    pub(crate) fn report_cache_bytes(self) -> u64 {
-        (self.variable_bytes() / 64).min(REPORT_CACHE_BYTES_MAX)
+    /// Returns the memory of queries and of their caches. The sites' budget shrinks while queries use all of theirs.
+    pub(crate) fn report_memory(self) -> ReportMemory {
+        ReportMemory {
+            query_bytes_max: (self.variable_bytes() / 2).max(QUERY_BYTES_MIN) as usize,
+            cache_bytes_max: (self.variable_bytes() / 8).min(REPORT_CACHE_BYTES_MAX) as usize,
+        }
     }
 
     /// Returns the options of the archive, which caches the objects that replays read.
@@ -173,12 +179,12 @@ mod tests {
             let (store, log) = (limit.store_options(16), limit.log_options(16));
             let archive = limit.archive_options(StoreLocation::Local("archive".into()));
             let per_group = store.memtable_bytes_max + log.group_cache_bytes_max;
-            let reports = limit.report_cache_bytes() * 7 / 2;
+            let reports = limit.report_memory().cache_bytes_max as u64;
             (store.cache_bytes + 16 * per_group + archive.cached_bytes_max + reports) / MIB
         };
-        assert_eq!(caches(MemoryLimit(LIMIT_MIN)), 39);
-        assert_eq!(caches(LIMIT), 111);
-        assert_eq!(caches(MemoryLimit(8_192 * MIB)), 756);
+        assert_eq!(caches(MemoryLimit(LIMIT_MIN)), 48);
+        assert_eq!(caches(LIMIT), 156);
+        assert_eq!(caches(MemoryLimit(8_192 * MIB)), 1_044);
     }
 
     #[test]

@@ -60,6 +60,7 @@ impl SqlService {
             metadata: Arc::clone(&reports.access.metadata_view),
             partitions: Arc::clone(partitions),
             peers: peers.clone(),
+            memory: Arc::clone(reports.query_memory()),
         };
         let options = SqlEngineOptions {
             threads: config.threads,

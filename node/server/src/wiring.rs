@@ -121,7 +121,7 @@ impl RunningNode {
             gateway: Arc::clone(&gateway),
             settings: settings_pusher(&core, &groups),
             node_health: node_health(&core, &groups, health, &free_space),
-            report_cache_bytes_max: config.memory_limit().report_cache_bytes(),
+            report_memory: config.memory_limit().report_memory(),
         };
         let services = NodeServices::new(&deps);
         let sql = SqlService::start(

@@ -9,6 +9,7 @@ mod api_contract;
 mod archive;
 mod backup;
 mod backup_schedule;
+mod capped_hours;
 mod cities;
 mod cli_queries;
 mod collect_orders;

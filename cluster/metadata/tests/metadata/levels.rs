@@ -17,13 +17,14 @@ use serde::{
 };
 
 /// The released levels, with the hashes of their lists. Each list includes the unreleased levels before it.
-const RELEASED: [(u32, &str); 6] = [
+const RELEASED: [(u32, &str); 7] = [
     (4, "d9d537e38e83b561"),
     (6, "4f7b01387cdb2247"),
     (7, "1eb9c40db31caaeb"),
     (8, "4db4a44eecb3b62f"),
     (9, "4ac77a816d68dc2d"),
     (10, "0867cf8520eb29c3"),
+    (11, "2ce0a13464e5c77d"),
 ];
 
 fn in_workspace(path: &str) -> PathBuf {

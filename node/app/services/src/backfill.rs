@@ -1,5 +1,5 @@
-//! Automatic backfill of sites whose older hours do not store individual events, so that filters cover their whole
-//! history.
+//! Automatic backfill of sites whose older hours lack individual events or some of their values, so that filters cover
+//! their whole history.
 //!
 //! The leader of a site's group starts a successor of the serving generation with the same rules, and switches to it
 //! once all replicas have built it. The successor is recorded in the metadata, so a new leader resumes the work.
@@ -10,7 +10,9 @@ mod tracker;
 use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use ringtail_analytics::{RowError, RuleSet, RuleSetError, has_unlisted_events};
+use ringtail_analytics::{
+    RowError, RuleSet, RuleSetError, StateError, has_capped_hours, has_unlisted_events,
+};
 use ringtail_checkpoint::{CheckpointStore, FreeSpace, SiteReader, StoreError};
 use ringtail_metadata::{Actor, Metadata, MetadataCommand, MetadataView, Site, SiteGenerationSet};
 use ringtail_partition::Partitions;
@@ -55,13 +57,15 @@ enum SearchError {
     Read(#[from] RowReadError),
     #[error(transparent)]
     Row(#[from] RowError),
+    #[error(transparent)]
+    State(#[from] StateError),
 }
 
 impl BackfillJob {
     /// Runs until aborted.
     pub(crate) async fn run(self: Arc<Self>) {
         let mut searched = None::<Instant>;
-        let mut led_before = BTreeSet::new();
+        let (mut led_before, mut keeps_many_values) = (BTreeSet::new(), false);
         loop {
             let started = Instant::now();
             let mut led = self.partitions.hosted();
@@ -71,6 +75,11 @@ impl BackfillJob {
                 searched = None;
             }
             led_before = led;
+            // The earlier searches did not look for capped hours.
+            if !keeps_many_values && self.metadata.view().has_feature(Feature::ManyValues) {
+                (keeps_many_values, searched) = (true, None);
+                self.complete.lock().clear();
+            }
             // Older nodes do not support the rules that store individual events.
             if self.metadata.view().has_feature(Feature::EventLists) {
                 if searched.is_none_or(|searched| searched.elapsed() >= SEARCH_INTERVAL) {
@@ -108,7 +117,7 @@ impl BackfillJob {
         }
     }
 
-    /// Returns whether the site's oldest hour lacks individual events, or `None` if the site has no data.
+    /// Returns whether the site's stored hours lack individual events or values, or `None` if the site has no data.
     fn needs_backfill(
         &self,
         metadata_view: &MetadataView,
@@ -118,11 +127,14 @@ impl BackfillJob {
         if successor(metadata_view, generation_set.as_deref()).is_some() {
             return Ok(Some(true));
         }
-        if keeps_events(generation_set.as_deref())? {
+        if has_newest_storage(generation_set.as_deref(), metadata_view)? {
             return Ok(Some(false));
         }
         let rows = self.store.group(metadata_view.group_of(serving.site))?;
         let rows = SiteReader::new(rows.snapshot(), serving);
+        if metadata_view.has_feature(Feature::ManyValues) && has_capped_hours(&rows)? {
+            return Ok(Some(true));
+        }
         let (first, last) = (HourStart(i64::MIN), HourStart(i64::MAX));
         let mut oldest = None;
         rows.range(SiteRow::Rows(first), SiteRow::Rows(last), &mut |_, row| {
@@ -139,7 +151,8 @@ impl BackfillJob {
         for (id, backfill) in self.backfills.all() {
             let generation_set = metadata_view.generation_set(id);
             let known = metadata_view.site(id).filter(|_| self.leads(id));
-            let lacks_events = keeps_events(generation_set.as_deref()).is_ok_and(|keeps| !keeps);
+            let lacks_events = has_newest_storage(generation_set.as_deref(), &metadata_view)
+                .is_ok_and(|keeps| !keeps);
             let Some(site) = known.filter(|_| lacks_events) else {
                 self.backfills.remove(id);
                 continue;
@@ -182,8 +195,10 @@ impl BackfillJob {
             }
             checked => checked?,
         }
-        let mut redacted =
-            redacted_rules(generation_set.as_deref(), &[], true).map_err(ApiError::internal)?;
+        let mut redacted = redacted_rules(generation_set.as_deref(), &[], |feature| {
+            metadata_view.has_feature(feature)
+        })
+        .map_err(ApiError::internal)?;
         self.reprocess
             .fix_timezone(site, [&mut redacted.rules])
             .await?;
@@ -300,10 +315,15 @@ fn successor(
     (!metadata_view.is_erasing(generation_set.site)).then_some(successor.generation)
 }
 
-/// Returns `true` if the serving generation's rules store all events individually, regardless of their age.
-fn keeps_events(generation_set: Option<&SiteGenerationSet>) -> Result<bool, RuleSetError> {
+/// Returns `true` if the serving generation's rules store as much of each event as the ring can, regardless of its age.
+fn has_newest_storage(
+    generation_set: Option<&SiteGenerationSet>,
+    metadata_view: &MetadataView,
+) -> Result<bool, RuleSetError> {
     let rules = generation_set.map_or(&[][..], |generation_set| &generation_set.serving.rules);
-    Ok(RuleSet::decode_or_default(rules)?.uses_event_lists)
+    let rules = RuleSet::decode_or_default(rules)?;
+    Ok(rules.uses_event_lists
+        && (rules.keeps_many_values || !metadata_view.has_feature(Feature::ManyValues)))
 }
 
 /// Returns the reason why a backfill cannot start now, if there is one.

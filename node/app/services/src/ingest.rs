@@ -194,6 +194,7 @@ pub(crate) fn mark_rules(events: &mut [Event], metadata_view: &MetadataView) {
         (Feature::OrderRecords, EventFlags::ORDER_RECORDS),
         (Feature::KeyedOrders, EventFlags::KEYED_ORDERS),
         (Feature::GuessedIds, EventFlags::GUESSED_IDS),
+        (Feature::ManyValues, EventFlags::MANY_VALUES),
     ];
     let enabled = rules
         .into_iter()

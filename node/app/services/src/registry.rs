@@ -143,8 +143,8 @@ pub struct ServiceDeps {
     pub node_health: Arc<NodeHealthMonitor>,
     /// The settings for accounts.
     pub accounts: Arc<AccountOptions>,
-    /// The cache size for [`ringtail_query::ReportEngine::new`].
-    pub report_cache_bytes_max: u64,
+    /// The memory for queries and their caches.
+    pub report_memory: ringtail_query::ReportMemory,
 }
 
 impl NodeServices {
@@ -163,7 +163,7 @@ impl NodeServices {
             local.clone(),
             peers.clone(),
             Arc::clone(&deps.clock),
-            deps.report_cache_bytes_max,
+            deps.report_memory,
         );
         let ring = ring(deps, &access);
         let reprocess = ReprocessService {

@@ -69,7 +69,7 @@ impl ReportService {
         local: LocalReplicas,
         peers: PeerReplicas,
         clock: Arc<dyn Clock>,
-        cache_bytes_max: u64,
+        memory: ringtail_query::ReportMemory,
     ) -> Self {
         Self {
             access,
@@ -78,8 +78,14 @@ impl ReportService {
             local,
             forwarder: ReportForwarder::new(peers),
             clock,
-            engine: Arc::new(ringtail_query::ReportEngine::new(cache_bytes_max)),
+            engine: Arc::new(ringtail_query::ReportEngine::new(memory)),
         }
+    }
+
+    /// Returns the memory budget that all queries of this node share.
+    #[must_use]
+    pub fn query_memory(&self) -> &Arc<ringtail_proto::MemoryBudget> {
+        self.engine.memory()
     }
 
     /// Runs a report query. Dropping the future cancels the query, including any work on other nodes.

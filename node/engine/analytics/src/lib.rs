@@ -93,7 +93,7 @@ pub use state::{
     ExpiryBounds, HistoryItem, IMPORT_SOURCES_MAX, ImportProgress, LATE_EVENTS_HARD_MAX,
     LATE_EVENTS_MAX, PlanError, RECENT_MINUTES, RangeVersion, RecentCell, RecentTable,
     SiteErasures, SiteHeader, SiteState, SiteView, StateError, VisitSpan, check_rollups,
-    discard_unreadable_hot_state,
+    discard_unreadable_hot_state, has_capped_hours,
 };
 pub use values::Values;
 pub use visit::{extras::ItemField, hit_sum::HitSelection, sums::SEGMENT_HITS_MAX};

@@ -32,6 +32,9 @@ const HOT_EVENTS_FOLDED_MAX: u64 = 2_000;
 /// The cost of folding one hot event, relative to scanning one stored event.
 const FOLD_COST: u64 = 4;
 
+/// Up to this multiple of the events that are counted exactly, a report scans visits if its rollups lack values.
+const ALL_VALUES_EVENTS_FACTOR: u64 = 20;
+
 /// A result row: a time bucket, dimension values and metrics.
 #[derive(Clone, Debug)]
 pub(crate) struct CountedRow {
@@ -78,6 +81,8 @@ pub(crate) struct SpanResult {
     pub(crate) has_expired_days: bool,
     /// True if the expired visits could have given other numbers than their totals.
     pub(crate) lacks_visits: bool,
+    /// True if stored visits lack some values that the query needs.
+    pub(crate) lacks_values: bool,
     /// True if sums have revenue outside the reporting currency. They lack the senders' own exchange rates.
     pub(crate) has_other_currencies: bool,
     /// The numerators and denominators of the rows before sorting. Kept only if the site has imported totals.
@@ -163,7 +168,11 @@ impl SpanResult {
         };
 
         let from_sums = sum(grain)?;
+        // A value is missing from each hour, day or month in which it was not among the most frequent ones.
+        let needs_all_values = from_sums.remainder_values > 0
+            && !may_estimate(events()?.div_ceil(ALL_VALUES_EVENTS_FACTOR));
         if !from_sums.has_other_currencies
+            && !needs_all_values
             && (from_sums.errors.iter().all(|error| *error == 0.0) || may_estimate(events()?))
         {
             return Ok(from_sums);
@@ -200,6 +209,7 @@ impl SpanResult {
             is_empty_total: false,
             has_expired_days: false,
             lacks_visits: false,
+            lacks_values: false,
             has_other_currencies: false,
             tallies: Vec::new(),
             imports: ImportCoverage::default(),

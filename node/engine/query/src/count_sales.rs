@@ -9,10 +9,10 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_analytics::{HOUR_MS, Sale, Zone};
+use ringtail_analytics::{HOUR_MS, Sale, Zone, block::IdSet};
 use ringtail_api_model::Metric;
 use ringtail_proto::{EventItem, HourStart, UnixMillis};
-use ringtail_scan::{Field, Filter};
+use ringtail_scan::{Field, Filter, Matcher};
 
 use crate::{
     count::{CountedRow, Labeler, RowValue, SpanResult},
@@ -25,10 +25,22 @@ use crate::{
     sales_metric::{SalesSums, includes_refunds},
 };
 
-/// Hours outside the span are loaded together if at most this much time lies between them.
+/// Hours are read together if at most this much time lies between them.
 const GAP_MS_MAX: i64 = 6 * HOUR_MS;
 /// The cost of reading one sale, relative to one filter test of a scan.
 const SALE_COST: usize = 200;
+
+/// The number of sales whose events are looked up together. It is below the limit on rows of the fast lane.
+const BATCH_SALES: usize = 16_000;
+
+/// The approximate memory of a row, of one of its buyers, and of a sale or one of its items.
+const ROW_BYTES: usize = 1_000;
+const BUYER_BYTES: usize = 16;
+const SALE_BYTES: usize = 300;
+
+/// Receives the bucket of a sale, the sale, and its groups if its event matches.
+type EachSale<'a> =
+    dyn FnMut(usize, &Sale, Option<&[Vec<RowValue>]>) -> Result<(), QueryError> + 'a;
 
 /// The values of the dimensions other than items and cycles, by the mark of the order. Grouping by goal can give an order several.
 type Attribution = HashMap<u64, Vec<Vec<RowValue>>>;
@@ -66,6 +78,7 @@ impl SalesCounter<'_> {
         };
         result.overflow_events = result.overflow_events.max(sales.overflow_events);
         result.lacks_visits |= sales.lacks_visits;
+        result.lacks_values |= sales.lacks_values;
         let rows = result.rows.iter().zip(0..);
         let known: HashMap<_, usize> = rows
             .map(|(row, position)| ((row.bucket, row.values.clone()), position))
@@ -142,11 +155,6 @@ impl SalesCounter<'_> {
             .iter()
             .any(|value| value.field.is_item_field());
         let needs_item = !item_filter.is_everything() || is_by_item;
-        let attribution = if fields.is_empty() && filter.is_everything() {
-            Attribution::new()
-        } else {
-            self.attribute(filter.clone(), fields.clone(), &mut result.overflow_events)?
-        };
         let (currency, rows_max) = (
             self.visits.site.currency.as_ref(),
             self.visits.lane.limits.rows_max,
@@ -168,17 +176,14 @@ impl SalesCounter<'_> {
             .plan
             .metrics
             .contains(&Metric::Buyers)
-            .then(|| {
-                self.visits
-                    .load_user_links()?
-                    .ok_or(QueryError::TooManyEvents)
-            })
+            .then(|| self.visits.user_links())
             .transpose()?;
-        self.for_each_sale(&mut |bucket, sale| {
+        let (mut lacks_visits, mut buyers, memory) =
+            (false, 0, self.visits.scans.memory().reservation());
+        self.for_each_attributed_sale(&filter, &fields, result, &mut |bucket, sale, scanned| {
             let summarized = self.visits.summarized_groups(sale, &filter, &fields)?;
-            result.lacks_visits |= summarized.is_some() && filter.tests_other_events();
-            let scanned = sale.origin.and_then(|origin| attribution.get(&origin.mark));
-            for group in summarized.as_ref().or(scanned).unwrap_or(&unattributed) {
+            lacks_visits |= summarized.is_some() && filter.tests_other_events();
+            for group in summarized.as_deref().or(scanned).unwrap_or(&unattributed) {
                 let mut rows: BTreeMap<Vec<RowValue>, Vec<&EventItem>> = BTreeMap::new();
                 if needs_item {
                     let is_match =
@@ -197,16 +202,18 @@ impl SalesCounter<'_> {
                 for (values, items) in rows {
                     let row = sums.entry((bucket, values)).or_default();
                     row.add(sale, &items, currency);
-                    row.buyers
-                        .extend(links.as_ref().and_then(|links| links.buyer(sale)));
+                    let buyer = links.as_ref().and_then(|links| links.buyer(sale));
+                    buyers += usize::from(buyer.is_some_and(|buyer| row.buyers.insert(buyer)));
                 }
             }
+            memory.resize(sums.len() * ROW_BYTES + buyers * BUYER_BYTES)?;
             if sums.len() > rows_max {
                 Err(QueryError::TooManyRows(rows_max))
             } else {
                 Ok(())
             }
         })?;
+        result.lacks_visits = lacks_visits;
         Ok(sums)
     }
 
@@ -271,26 +278,83 @@ impl SalesCounter<'_> {
         outcome
     }
 
-    /// Finds the events of the span's orders that match the filter.
+    /// Like [`Self::for_each_sale`], with the values that the event of each order has in some fields.
+    fn for_each_attributed_sale(
+        &self,
+        filter: &Filter,
+        fields: &[Field],
+        result: &mut SpanResult,
+        each: &mut EachSale<'_>,
+    ) -> Result<(), QueryError> {
+        if fields.is_empty() && filter.is_everything() {
+            return self.for_each_sale(&mut |bucket, sale| each(bucket, sale, None));
+        }
+
+        let mut flush = |batch: &mut Vec<(usize, Sale)>| {
+            let attribution = self.attribute(batch, filter, fields, result)?;
+            batch.drain(..).try_for_each(|(bucket, sale)| {
+                let groups = sale.origin.and_then(|origin| attribution.get(&origin.mark));
+                each(bucket, &sale, groups.map(Vec::as_slice))
+            })
+        };
+        let (mut batch, memory) = (Vec::new(), self.visits.scans.memory().reservation());
+        self.for_each_sale(&mut |bucket, sale| {
+            if batch.is_empty() {
+                memory.shrink_to(0);
+            }
+            memory.grow((1 + sale.items.len()) * SALE_BYTES)?;
+            batch.push((bucket, sale.clone()));
+            if batch.len() < BATCH_SALES {
+                Ok(())
+            } else {
+                flush(&mut batch)
+            }
+        })?;
+        flush(&mut batch)
+    }
+
+    /// Finds the events of some sales that match the filter.
     fn attribute(
         &self,
-        filter: Filter,
-        mut fields: Vec<Field>,
-        overflow_events: &mut u64,
+        sales: &[(usize, Sale)],
+        filter: &Filter,
+        fields: &[Field],
+        result: &mut SpanResult,
     ) -> Result<Attribution, QueryError> {
-        let ranges = self.origin_ranges(|_| {})?;
-        let loaded = self
-            .visits
-            .load(self.plan, &ranges)?
-            .ok_or(QueryError::TooManyEvents)?;
-        let filter = Filter::All(vec![Filter::orders(), filter]);
-        fields.push(Field::OrderMark);
-        let mut attribution = Attribution::new();
-        for (visits, range) in loaded.iter().zip(ranges) {
-            let found =
-                self.visits
-                    .scan(visits, filter.clone(), &fields, vec![range], Vec::new())?;
-            *overflow_events += found.unlisted_events;
+        let (zone, origins) = (
+            self.visits.source.zone(),
+            sales.iter().filter_map(|(_, sale)| sale.origin),
+        );
+        let ranges = hour_ranges(
+            zone,
+            origins
+                .clone()
+                .map(|origin| zone.hour_of(origin.time))
+                .collect(),
+        );
+        let scanner = self.visits.value_scanner(if self.plan.needs_history() {
+            &ranges
+        } else {
+            &[]
+        })?;
+        let marks: IdSet<u64> = origins.map(|origin| origin.mark).collect();
+        let is_wanted =
+            Matcher::new(move |mark| mark.parse::<u64>().is_ok_and(|mark| marks.contains(&mark)));
+        let filter = Filter::All(vec![
+            Filter::Value(Field::OrderMark, is_wanted),
+            filter.clone(),
+        ]);
+        let (fields, mut attribution, mut overflow_events) = (
+            [fields, &[Field::OrderMark]].concat(),
+            Attribution::new(),
+            0,
+        );
+        for range in ranges {
+            let found = scanner.group(filter.clone(), &fields, range)?;
+            overflow_events += found.unlisted_events;
+            // Several batches can read the same hours.
+            result.overflow_events = result.overflow_events.max(overflow_events);
+            result.lacks_values |= found.lacks_values;
             for mut row in found.rows {
                 if let Some(mark) = row
                     .values
@@ -299,11 +363,7 @@ impl SalesCounter<'_> {
                     .and_then(|mark| mark.parse().ok())
                 {
                     let values = row.values.into_iter().map(RowValue::from).collect();
-                    let groups = attribution.entry(mark).or_default();
-                    // The ranges can overlap.
-                    if !groups.contains(&values) {
-                        groups.push(values);
-                    }
+                    attribution.entry(mark).or_default().push(values);
                 }
             }
         }

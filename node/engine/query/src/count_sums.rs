@@ -211,10 +211,9 @@ impl SumCounter<'_> {
             _ if start >= end => {}
             (None, _) => _ = rows.insert(Vec::new(), self.total(start, end)?),
             (Some(dimension), Some(filter)) => {
-                _ = rows.insert(
-                    Vec::new(),
-                    self.table((start, end), dimension)?.matching_cell(filter)?,
-                )
+                let table = self.table((start, end), dimension)?;
+                rows.insert(Vec::new(), table.matching_cell(filter)?);
+                remainder_values = table.remainder().map_or(0, |(values, _)| values);
             }
             (Some(dimension), None) => {
                 let table = self.table((start, end), dimension)?;

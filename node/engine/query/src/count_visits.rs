@@ -6,23 +6,21 @@ use std::{collections::HashMap, ops::Range, sync::Arc};
 use ringtail_analytics::{DAY_MS, Precision, ReportingCurrency, SEGMENT_HITS_MAX, SiteView};
 use ringtail_api_model::Metric;
 use ringtail_proto::{RowReader, UnixMillis};
-use ringtail_runtime::pause_for_urgent;
 use ringtail_scan::{
-    Field, Filter, Matcher, Measure, People, PeopleSource, RevenueConverter, Scan, ScanError,
-    ScanLimits, ScanQuery, ScanResult, ScanRow, SiteVisits, UserLinks,
+    Field, Filter, Matcher, Measure, People, RevenueConverter, RunOnThreads, Scan, ScanCache,
+    ScanError, ScanLimits, ScanQuery, ScanResult, ScanSource, UserLinks,
 };
 
 use crate::{
-    cache::{BlockCache, SiteBlocks},
     count::{Labeler, RowValue, SpanResult},
     dimension::{Cycle, ValueDimension},
+    engine::Attempt,
     error::{QueryError, invalid},
     groups::GroupVisitors,
-    lane::{LaneLimits, ScanLane},
+    lane::ScanLane,
     metric::{Denominators, MetricInputs, VisitorCount, measures},
     plan::{QueryPlan, Span},
     result_cache::ResultCache,
-    shards::map_shards,
     source::SiteInfo,
 };
 
@@ -34,13 +32,16 @@ pub(crate) struct VisitCounter<'a> {
     pub(crate) site: &'a SiteInfo,
     pub(crate) source: &'a SiteView,
     pub(crate) rows: &'a dyn RowReader,
-    pub(crate) blocks: &'a BlockCache,
+    pub(crate) scans: &'a ScanCache,
     pub(crate) results: &'a ResultCache,
     pub(crate) lane: &'a ScanLane,
     /// Ranges with at most this many events are counted exactly, even without `include.exact`.
     pub(crate) exact_events_max: u64,
-    /// True if no other lane has higher limits.
-    pub(crate) is_last_lane: bool,
+    pub(crate) limits: ScanLimits,
+    pub(crate) attempt: Attempt,
+    /// Like `is_cancelled`, but a large query first pauses while small ones run.
+    pub(crate) poll: &'a (dyn Fn() -> bool + Sync),
+    pub(crate) run_on_threads: &'a RunOnThreads<'a>,
     /// Polled periodically. Returns true once the caller no longer waits for the response.
     pub(crate) is_cancelled: &'a (dyn Fn() -> bool + Sync),
 }
@@ -89,17 +90,28 @@ impl VisitCounter<'_> {
 
     fn count_uncached(&self, plan: &QueryPlan, span: &Span) -> Result<ScanOutcome, QueryError> {
         let _permit = self.lane.acquire(self.site.id, self.is_cancelled)?;
-        let range = span.range.start..span.range.end;
-        let Some(visits) = self.load_range(plan, range)? else {
-            return Ok(ScanOutcome::Unavailable(QueryError::TooManyEvents));
-        };
-        let scan = SpanScan {
-            counter: self,
-            plan,
-            span,
-            visits,
-        };
-        scan.run()
+        let scanner = self.scanner(plan, &span.range.millis());
+        match scanner.and_then(|scanner| {
+            SpanScan {
+                counter: self,
+                plan,
+                span,
+                scanner,
+            }
+            .run()
+        }) {
+            Err(error) if self.is_final(&error) => Ok(ScanOutcome::Unavailable(error)),
+            outcome => outcome,
+        }
+    }
+
+    /// Returns true if the error is an exceeded limit that no further attempt raises.
+    fn is_final(&self, error: &QueryError) -> bool {
+        match error {
+            QueryError::TooManyEvents => self.attempt == Attempt::Last,
+            QueryError::TooManyRows(_) => self.attempt != Attempt::Fast,
+            _ => false,
+        }
     }
 
     /// Returns the currency to which a plan converts the revenue of events.
@@ -126,7 +138,7 @@ impl VisitCounter<'_> {
         plan: &QueryPlan,
         span: &Span,
         start: UnixMillis,
-    ) -> Result<Option<Vec<ScanRow>>, QueryError> {
+    ) -> Result<Option<ScanResult>, QueryError> {
         let skipped = span.buckets.partition_point(|bucket| bucket.end <= start);
         let buckets = Vec::from_iter(
             span.buckets
@@ -138,9 +150,6 @@ impl VisitCounter<'_> {
             return Ok(None);
         }
         let _permit = self.lane.acquire(self.site.id, self.is_cancelled)?;
-        let Some(visits) = self.load_range(plan, start..span.range.end)? else {
-            return Ok(None);
-        };
         let fields = Vec::from_iter(plan.values.iter().map(|value| value.field.clone()));
         let measures = plan
             .metrics
@@ -148,143 +157,87 @@ impl VisitCounter<'_> {
             .flat_map(|metric| measures(*metric))
             .copied()
             .collect();
-        let mut result = self.scan(
-            &visits,
-            plan.filters.to_filter(),
-            &fields,
-            buckets,
-            measures,
-        )?;
-        result.rows.iter_mut().for_each(|row| row.bucket += skipped);
-        Ok(result.last_unlisted_hour.is_none().then_some(result.rows))
-    }
-
-    /// Loads the visits of one range. Returns `None` if no lane can hold them.
-    fn load_range(
-        &self,
-        plan: &QueryPlan,
-        range: Range<UnixMillis>,
-    ) -> Result<Option<SiteVisits>, QueryError> {
-        let millis = range.start.0..range.end.0;
-        match self
-            .load(plan, &[range])?
-            .and_then(|mut loaded| loaded.pop())
+        let query = self.scan_query(plan.filters.to_filter(), &fields, buckets, measures);
+        let mut result = match self
+            .scanner(plan, &(start.0..span.range.end.0))
+            .and_then(|it| it.run(&query, &[]))
         {
-            Some(mut visits) => {
-                visits.converter = self.converter(plan, &millis)?;
-                Ok(Some(visits))
-            }
-            None if self.is_last_lane => Ok(None),
-            None => Err(QueryError::TooManyEvents),
-        }
+            Err(error) if self.is_final(&error) => return Ok(None),
+            result => result?,
+        };
+        result.rows.iter_mut().for_each(|row| row.bucket += skipped);
+        Ok(result.last_unlisted_hour.is_none().then_some(result))
     }
 
     /// Returns true if the query is cancelled. A large scan first pauses while small queries run.
     pub(crate) fn poll(&self) -> bool {
-        if self.is_last_lane {
-            pause_for_urgent();
-        }
-        (self.is_cancelled)()
+        (self.poll)()
     }
 
-    /// Loads the visits of each range, with their people if the plan needs them. Returns `None` if that exceeds the
-    /// lane's limits.
-    pub(crate) fn load(
-        &self,
-        plan: &QueryPlan,
-        ranges: &[Range<UnixMillis>],
-    ) -> Result<Option<Vec<SiteVisits>>, QueryError> {
-        let Some(mut loaded) = self.load_visits(ranges)? else {
-            return Ok(None);
-        };
-        let events: usize = loaded.iter().map(SiteVisits::events).sum();
-        if events.saturating_mul(plan.filters.conditions) > self.lane.limits.tests_max {
-            return Ok(None);
-        }
-        if plan.needs_people() {
-            let Some(links) = self.load_user_links()? else {
-                return Ok(None);
-            };
-            let Some(people) =
-                self.load_people(links, if plan.needs_history() { &loaded } else { &[] })?
-            else {
-                return Ok(None);
-            };
-            for visits in &mut loaded {
-                visits.set_people(Arc::clone(&people));
-            }
-        }
-        Ok(Some(loaded))
-    }
-
-    pub(crate) const fn site_blocks(&self) -> SiteBlocks<'_> {
-        SiteBlocks {
-            site: self.site,
-            cache: self.blocks,
-        }
-    }
-
-    /// Loads the visits of each range. Returns `None` if they exceed the lane's memory limit.
-    pub(crate) fn load_visits(
-        &self,
-        ranges: &[Range<UnixMillis>],
-    ) -> Result<Option<Vec<SiteVisits>>, QueryError> {
-        let (mut loaded, mut bytes_left) = (Vec::new(), self.lane.limits.visits_bytes_max);
-        for range in ranges {
-            let Some(visits) = SiteVisits::load(
-                self.source,
-                (range.start, range.end),
-                self.rows,
-                &self.site_blocks(),
-                bytes_left,
-            )?
-            else {
-                return Ok(None);
-            };
-            bytes_left = bytes_left.saturating_sub(visits.memory_bytes());
-            loaded.push(visits);
-        }
-        Ok(Some(loaded))
-    }
-
-    /// Loads the links between the site's visitors and users. Returns `None` if they exceed the lane's memory limit.
-    pub(crate) fn load_user_links(&self) -> Result<Option<Arc<UserLinks>>, QueryError> {
-        let bytes_max = self.lane.limits.visits_bytes_max;
-        let links = UserLinks::load(self.source, self.rows, bytes_max, &|| self.poll());
-        Ok(links.map_err(|error| self.scan_error(error))?.map(Arc::new))
-    }
-
-    /// Loads the histories of some visits. Returns `None` if that exceeds the lane's limits.
-    pub(crate) fn load_people(
-        &self,
-        links: Arc<UserLinks>,
-        with_history: &[SiteVisits],
-    ) -> Result<Option<Arc<People>>, QueryError> {
-        let source = PeopleSource {
+    pub(crate) fn scan_source(&self) -> ScanSource<'_> {
+        ScanSource {
             view: self.source,
             rows: self.rows,
-            hours: &self.site_blocks(),
-            bytes_max: self.lane.limits.visits_bytes_max,
-            events_max: self.lane.limits.tests_max,
-            is_cancelled: &|| self.poll(),
-        };
-        let people =
-            People::load(&source, links, with_history).map_err(|error| self.scan_error(error))?;
-        Ok(people.map(Arc::new))
+            generation: self.site.generation,
+            cache: self.scans,
+            limits: self.limits,
+            is_cancelled: self.poll,
+            run_on_threads: self.run_on_threads,
+            read_bytes: 0.into(),
+        }
     }
 
-    pub(crate) fn scan(
+    /// Returns the links between the site's visitors and users.
+    pub(crate) fn user_links(&self) -> Result<Arc<UserLinks>, QueryError> {
+        self.scan_source()
+            .user_links()
+            .map_err(|error| self.scan_error(error))
+    }
+
+    /// Loads the users, and the histories of the visits in some ranges.
+    pub(crate) fn people(
         &self,
-        visits: &SiteVisits,
-        filter: Filter,
-        by: &[Field],
-        buckets: Vec<Range<UnixMillis>>,
-        measures: Vec<Measure>,
-    ) -> Result<ScanResult, QueryError> {
-        self.run_scan(&Scan::new(
-            visits,
-            &self.scan_query(filter, by, buckets, measures),
-        ))
+        with_history: &[Range<UnixMillis>],
+    ) -> Result<Arc<People>, QueryError> {
+        let periods = Vec::from_iter(with_history.iter().map(|range| range.start.0..range.end.0));
+        People::load(&self.scan_source(), &periods).map_err(|error| self.scan_error(error))
+    }
+
+    /// Prepares the scans that count a plan's metrics in a range.
+    fn scanner(&self, plan: &QueryPlan, range: &Range<i64>) -> Result<Scanner<'_>, QueryError> {
+        Ok(Scanner {
+            counter: self,
+            source: self.scan_source(),
+            people: plan
+                .needs_people()
+                .then(|| {
+                    self.people(
+                        plan.needs_history()
+                            .then_some(UnixMillis(range.start)..UnixMillis(range.end))
+                            .as_slice(),
+                    )
+                })
+                .transpose()?,
+            converter: self.converter(plan, range)?,
+            counts_visitors: !plan.imports.is_empty()
+                || plan.metrics.iter().any(|metric| metric.is_visitor_metric()),
+        })
+    }
+
+    /// Prepares scans that only look up the values of events.
+    pub(crate) fn value_scanner(
+        &self,
+        with_history: &[Range<UnixMillis>],
+    ) -> Result<Scanner<'_>, QueryError> {
+        Ok(Scanner {
+            counter: self,
+            source: self.scan_source(),
+            people: (!with_history.is_empty())
+                .then(|| self.people(with_history))
+                .transpose()?,
+            converter: None,
+            counts_visitors: false,
+        })
     }
 
     fn scan_query(
@@ -303,19 +256,6 @@ impl VisitCounter<'_> {
         }
     }
 
-    fn run_scan(&self, scan: &Scan<'_>) -> Result<ScanResult, QueryError> {
-        let LaneLimits {
-            rows_max, threads, ..
-        } = self.lane.limits;
-        let limits = ScanLimits {
-            rows_max,
-            is_cancelled: &|| self.poll(),
-        };
-        let shards = map_shards(threads, |shard| scan.count(shard, &limits));
-        let merged = shards.and_then(|shards| ScanResult::merge(shards, &limits));
-        merged.map_err(|error| self.scan_error(error))
-    }
-
     pub(crate) fn scan_error(&self, error: ScanError) -> QueryError {
         match error {
             ScanError::TooManyRows => QueryError::TooManyRows(self.lane.limits.rows_max),
@@ -327,12 +267,48 @@ impl VisitCounter<'_> {
     }
 }
 
+/// Runs scans that share their people, their exchange rates and the limit on the data that they read.
+pub(crate) struct Scanner<'a> {
+    counter: &'a VisitCounter<'a>,
+    source: ScanSource<'a>,
+    pub(crate) people: Option<Arc<People>>,
+    converter: Option<Arc<RevenueConverter>>,
+    counts_visitors: bool,
+}
+
+impl Scanner<'_> {
+    /// Returns a row for each combination of values among the matching events of a range.
+    pub(crate) fn group(
+        &self,
+        filter: Filter,
+        by: &[Field],
+        range: Range<UnixMillis>,
+    ) -> Result<ScanResult, QueryError> {
+        self.run(
+            &self.counter.scan_query(filter, by, vec![range], Vec::new()),
+            &[],
+        )
+    }
+
+    fn run(&self, query: &ScanQuery, merged_into: &[u32]) -> Result<ScanResult, QueryError> {
+        let scan = Scan {
+            query,
+            people: self.people.as_ref(),
+            converter: self.converter.as_ref(),
+            merged_into,
+            counts_visitors: self.counts_visitors,
+        };
+        scan.run(&self.source)
+            .map_err(|error| self.counter.scan_error(error))
+    }
+}
+
 /// The scan of one span of a plan.
 struct SpanScan<'a> {
     counter: &'a VisitCounter<'a>,
     plan: &'a QueryPlan,
     span: &'a Span,
-    visits: SiteVisits,
+    scanner: Scanner<'a>,
 }
 
 /// Returns true for goals, properties and revenue, which select the visitors who converted rather than those who could
@@ -373,6 +349,7 @@ impl SpanScan<'_> {
         let labeler = Labeler::new(plan, self.counter.source);
         let mut result = SpanResult::empty(plan, range_shares, groups);
         result.overflow_events = scan_result.unlisted_events;
+        result.lacks_values = scan_result.lacks_values;
         result.exceeds_exact_sums = exceeds_exact_sums(&scan_result, &range_shares);
         for row in scan_result.rows {
             if self.counter.poll() {
@@ -384,7 +361,7 @@ impl SpanScan<'_> {
                 capped_visitors: VisitorCount::exact(row.visitors),
                 entry_visits: row.bounce_base_visits,
                 visits_with_engagement: row.engaged_time_visits,
-                users: row.users.among(row.visitors),
+                users: row.users,
                 vitals: row.vitals.into_p75(),
             };
             result.add(&labeler, row.bucket, values.collect(), inputs)?;
@@ -399,11 +376,19 @@ impl SpanScan<'_> {
         metric: Metric,
         filter: impl FnOnce() -> Filter,
     ) -> Result<VisitorCount, QueryError> {
-        if !self.plan.metrics.contains(&metric) {
+        // A site without goals has no rows by goal, except from imported totals.
+        let has_no_rows = self.counter.source.settings().goals.is_empty()
+            && self.plan.imports.is_empty()
+            && self
+                .plan
+                .values
+                .iter()
+                .any(|value| value.field == Field::Goal);
+        if has_no_rows || !self.plan.metrics.contains(&metric) {
             return Ok(VisitorCount::default());
         }
         let range = self.span.range.start..self.span.range.end;
-        let scan_result = self.scan(filter(), &[], vec![range], Vec::new())?;
+        let scan_result = self.scanner.group(filter(), &[], range)?;
         let total = scan_result.rows.first().map_or(0, |row| row.visitors);
         Ok(VisitorCount::exact(total))
     }
@@ -456,7 +441,7 @@ impl SpanScan<'_> {
             Filter::Not(Box::new(filters.goal_filter())),
         ]);
         let range = self.span.range.start..self.span.range.end;
-        let scan_result = self.scan(filter, &[Field::PropertyName], vec![range], Vec::new())?;
+        let scan_result = self.scanner.group(filter, &[Field::PropertyName], range)?;
         let rows = scan_result.rows.into_iter();
         let names = rows.filter(|row| row.cell.events > 0);
         let found = names.filter_map(|row| row.values.into_iter().next().flatten());
@@ -477,12 +462,14 @@ impl SpanScan<'_> {
         let fields: Vec<Field> = fields.map(|value| value.field.clone()).collect();
         if cycles.is_empty() {
             let buckets = buckets.iter().map(|bucket| bucket.start..bucket.end);
-            return self.scan(filter, &fields, buckets.collect(), measures);
+            return self.scanner.run(
+                &counter.scan_query(filter, &fields, buckets.collect(), measures),
+                &[],
+            );
         }
         let (hours, merged_into) = self.recurring_hours(&cycles)?;
         let query = counter.scan_query(filter, &fields, hours, measures);
-        let mut result =
-            counter.run_scan(&Scan::new(&self.visits, &query).merging_buckets(&merged_into))?;
+        let mut result = self.scanner.run(&query, &merged_into)?;
         for row in &mut result.rows {
             let start = query
                 .buckets
@@ -523,17 +510,6 @@ impl SpanScan<'_> {
             }
         }
         Ok((hours, merged_into))
-    }
-
-    fn scan(
-        &self,
-        filter: Filter,
-        by: &[Field],
-        buckets: Vec<Range<UnixMillis>>,
-        measures: Vec<Measure>,
-    ) -> Result<ScanResult, QueryError> {
-        self.counter
-            .scan(&self.visits, filter, by, buckets, measures)
     }
 }
 

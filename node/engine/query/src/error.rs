@@ -2,7 +2,7 @@
 
 use ringtail_analytics::{RollupDecodeError, StateError};
 use ringtail_api_model::{FilterSyntaxError, MetricNameError, SegmentReferenceError};
-use ringtail_proto::{ErrorKind, RowReadError, SiteRow};
+use ringtail_proto::{ErrorKind, OutOfMemory, RowReadError, SiteRow};
 
 use crate::filter::DEPTH_MAX;
 
@@ -12,8 +12,10 @@ pub enum QueryError {
     /// The query is invalid. The message gives the reason.
     #[error("{0}")]
     Invalid(String),
-    /// The range has more events than the scan limit.
-    #[error("the range has too many events to scan; narrow the range")]
+    /// The query needs more memory than the node has for queries.
+    #[error(
+        "the range has too many events to scan; narrow the range, or raise the memory_bytes_max of the node"
+    )]
     TooManyEvents,
     /// The result has more rows than this limit.
     #[error(
@@ -23,6 +25,9 @@ pub enum QueryError {
     /// Too many scans of this site are already queued.
     #[error("too many concurrent reports for this site; retry when the running ones have finished")]
     TooManyConcurrent,
+    /// Other queries use the memory that this one needs.
+    #[error("other queries are using the memory of this node; retry when they have finished")]
+    MemoryInUse,
     /// The caller stopped waiting, or the report exceeded its time limit.
     #[error("the report took too long; narrow the range")]
     TimedOut,
@@ -51,9 +56,15 @@ impl QueryError {
                 ErrorKind::InvalidRequest
             }
             Self::TooManyConcurrent => ErrorKind::RateLimited,
-            Self::Read(_) | Self::TimedOut => ErrorKind::Unavailable,
+            Self::Read(_) | Self::TimedOut | Self::MemoryInUse => ErrorKind::Unavailable,
             Self::State(_) | Self::Rollup { .. } => ErrorKind::Internal,
         }
+    }
+}
+
+impl From<OutOfMemory> for QueryError {
+    fn from(_: OutOfMemory) -> Self {
+        Self::TooManyEvents
     }
 }
 

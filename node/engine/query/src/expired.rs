@@ -124,9 +124,11 @@ impl SpanResult {
         let mut result = sum(None)?;
         // The retained days must count as they would without the expired ones.
         if (plan.prefers_visits() || plan.is_imprecise_in_sums() || result.has_other_currencies)
-            && let Some(rows) = visits.rows_since(plan, span, UnixMillis(expired_before.0))?
+            && let Some(retained) = visits.rows_since(plan, span, UnixMillis(expired_before.0))?
         {
-            result = sum(Some(rows))?;
+            result = sum(Some(retained.rows))?;
+            (result.overflow_events, result.lacks_values) =
+                (retained.unlisted_events, retained.lacks_values);
         }
         let sums_visitors = has_dimension
             && plan.metrics.iter().any(|metric| metric.is_visitor_metric())

@@ -16,8 +16,11 @@ use crate::{
 /// Limits per query. Anything larger is a mistake or an attack.
 pub(crate) const CONDITIONS_MAX: usize = 200;
 const VALUES_MAX: usize = 5_000;
+const PATTERN_BYTES_MAX: usize = 16 << 20;
 pub(crate) const DEPTH_MAX: usize = 16;
 
+/// The memory of a pattern relative to its compiled size. Each thread adds a cache of at most that size.
+const PATTERN_MEMORY_FACTOR: usize = 3;
 const SCREEN: Field = Field::Dimension(Dimension::Screen);
 
 /// The filters of a query.
@@ -58,6 +61,7 @@ impl Filters {
         }
         Ok(Self {
             all,
+
             conditions: parser.conditions,
             requested: filters.to_vec(),
             single: parser.single_value(filters),
@@ -159,6 +163,7 @@ pub(crate) struct FilterParser<'a> {
     property_slot: &'a dyn Fn(&str) -> Option<u8>,
     conditions: usize,
     values: usize,
+    pattern_bytes: usize,
     /// The path of the current filter, as indexes into nested lists. After an error it points to the invalid filter.
     pub(crate) path: Vec<usize>,
 }
@@ -173,6 +178,7 @@ impl<'a> FilterParser<'a> {
             property_slot,
             conditions: 0,
             values: 0,
+            pattern_bytes: 0,
             path: Vec::new(),
         }
     }
@@ -222,7 +228,7 @@ impl<'a> FilterParser<'a> {
         Some(SingleValueFilter {
             predicate: pattern_of(condition)
                 .0
-                .predicate(&dimension, self.goals)
+                .predicate(&dimension, self.goals, &mut 0)
                 .ok()?,
             text: text.clone(),
             dimension,
@@ -300,7 +306,15 @@ impl<'a> FilterParser<'a> {
         }
         let dimension = self.dimension(condition)?;
         let (pattern, is_negated) = pattern_of(condition);
-        let predicate = pattern.predicate(&dimension, self.goals)?;
+        let mut pattern_bytes = 0;
+        let predicate = pattern.predicate(&dimension, self.goals, &mut pattern_bytes)?;
+        self.pattern_bytes += pattern_bytes;
+        if self.pattern_bytes > PATTERN_BYTES_MAX {
+            return invalid(format!(
+                "the patterns of the query compile to more than {} MiB; use fewer or simpler ones",
+                PATTERN_BYTES_MAX >> 20
+            ));
+        }
         let matches_none = predicate("");
         let is_exact = pattern.comparison == Comparison::Is;
         let field = dimension.field;
@@ -311,6 +325,7 @@ impl<'a> FilterParser<'a> {
             Matcher::new(move |value| predicate(value))
         } else {
             Matcher::slow(move |value| predicate(value))
+                .with_memory(PATTERN_MEMORY_FACTOR * pattern_bytes)
         };
         let matches = if field == SCREEN && is_exact {
             screen_or_device(matching)

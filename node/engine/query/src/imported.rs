@@ -20,6 +20,7 @@ use crate::{
     cells::CellReader,
     count::{CountedRow, Labeler, RowValue, SpanResult},
     count_visits::VisitCounter,
+    engine::Attempt,
     error::QueryError,
     plan::{QueryPlan, Span},
 };
@@ -98,7 +99,7 @@ impl TotalsCounter<'_> {
             Err(QueryError::TimedOut)
         } else if sums.rows.len() > rows_max {
             Err(QueryError::TooManyRows(rows_max))
-        } else if tests > URGENT_TESTS_MAX && !self.visits.is_last_lane {
+        } else if tests > URGENT_TESTS_MAX && self.visits.attempt == Attempt::Fast {
             Err(QueryError::TooManyEvents)
         } else {
             Ok(())

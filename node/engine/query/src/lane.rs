@@ -39,7 +39,6 @@ struct Scans {
 /// The resource limits of one scan.
 #[derive(Clone, Copy)]
 pub(crate) struct LaneLimits {
-    pub(crate) visits_bytes_max: usize,
     /// The limit on the number of events multiplied by the number of conditions.
     pub(crate) tests_max: usize,
     pub(crate) rows_max: usize,
@@ -56,7 +55,6 @@ impl ScanLane {
     /// Creates the lane for scans that take tens of milliseconds.
     pub(crate) fn fast() -> Self {
         Self::new(LaneLimits {
-            visits_bytes_max: 48 << 20,
             tests_max: 8_000_000,
             rows_max: 20_000,
             threads: 1,
@@ -66,7 +64,6 @@ impl ScanLane {
     /// Creates the lane for all larger scans.
     pub(crate) fn slow() -> Self {
         Self::new(LaneLimits {
-            visits_bytes_max: 1 << 30,
             tests_max: usize::MAX,
             rows_max: ROWS_MAX,
             threads: processors().min(THREADS_MAX),

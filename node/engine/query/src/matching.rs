@@ -19,8 +19,9 @@ use crate::{
     unicode::{composed, folded},
 };
 
-/// The maximum compiled size of a pattern. Matching time is linear in the length of the text.
-const PATTERN_BYTES_MAX: usize = 1 << 20;
+/// The compiled size of a filter's patterns counts as the first of these that it does not exceed. Matching time is linear
+/// in the length of the text.
+const PATTERN_SIZES: [usize; 3] = [64 << 10, 256 << 10, 1 << 20];
 const PATTERNS_MAX: usize = 100;
 
 /// A predicate on a stored value.
@@ -59,11 +60,12 @@ impl Case {
 }
 
 impl ValuePattern {
-    /// Builds the predicate for the values of a dimension.
+    /// Builds the predicate for the values of a dimension, and adds the size of its patterns to `pattern_bytes`.
     pub(crate) fn predicate(
         &self,
         dimension: &ValueDimension,
         goals: &[GoalInfo],
+        pattern_bytes: &mut usize,
     ) -> Result<ValuePredicate, QueryError> {
         if self.comparison == Comparison::Matches && self.values.len() > PATTERNS_MAX {
             return invalid(format!("a filter has more than {PATTERNS_MAX} patterns"));
@@ -73,12 +75,15 @@ impl ValuePattern {
             if is_exact {
                 return self.goal_predicate(goals);
             }
-            let (matcher, goals) = (TextMatcher::new(self, &self.operands())?, goals.to_vec());
+            let (matcher, goals) = (
+                TextMatcher::new(self, &self.operands(), pattern_bytes)?,
+                goals.to_vec(),
+            );
             return Ok(Arc::new(move |value: &str| {
                 matcher.matches(&GoalInfo::name_of(&goals, value))
             }));
         }
-        let matcher = TextMatcher::new(self, &self.normalized_values(dimension))?;
+        let matcher = TextMatcher::new(self, &self.normalized_values(dimension), pattern_bytes)?;
         // Pages and event names are by far the most numerous values, and only the empty one has another name.
         if dimension.field.is_event_field() {
             let matches_empty =
@@ -204,7 +209,11 @@ enum TextMatcher {
 }
 
 impl TextMatcher {
-    fn new(pattern: &ValuePattern, values: &[String]) -> Result<Self, QueryError> {
+    fn new(
+        pattern: &ValuePattern,
+        values: &[String],
+        pattern_bytes: &mut usize,
+    ) -> Result<Self, QueryError> {
         let case = pattern.case;
         let values_in_case = || values.iter().map(|value| case.apply(value).into_owned());
         Ok(match pattern.comparison {
@@ -215,11 +224,18 @@ impl TextMatcher {
             }
             Comparison::Contains => Self::Contains(values_in_case().collect(), case),
             Comparison::Matches => {
-                let patterns = RegexSetBuilder::new(values)
-                    .case_insensitive(case == Case::Insensitive)
-                    .size_limit(PATTERN_BYTES_MAX)
-                    .dfa_size_limit(PATTERN_BYTES_MAX)
-                    .build();
+                let mut patterns = Ok(RegexSet::empty());
+                for bytes in PATTERN_SIZES {
+                    patterns = RegexSetBuilder::new(values)
+                        .case_insensitive(case == Case::Insensitive)
+                        .size_limit(bytes)
+                        .dfa_size_limit(bytes)
+                        .build();
+                    if !matches!(patterns, Err(regex::Error::CompiledTooBig(_))) {
+                        *pattern_bytes += bytes;
+                        break;
+                    }
+                }
                 match patterns {
                     Ok(patterns) => Self::Matches(patterns, case),
                     Err(error) => return invalid(format!("invalid pattern in a filter: {error}")),

@@ -3,14 +3,18 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::{ControlFlow, Range},
-    sync::Arc,
 };
 
-use ringtail_analytics::{Dimension, OrderAttributes, Sale, Summary, SummaryContent};
+use ringtail_analytics::{Dimension, OrderAttributes, Sale, SaleOrigin, Summary, SummaryContent};
 use ringtail_proto::{Text, UnixMillis};
-use ringtail_scan::{Field, Filter, HistoryField, SiteVisits, UserLinks};
+use ringtail_scan::{Field, Filter, HistoryField, People};
 
-use crate::{QueryError, count::RowValue, count_sales::hour_ranges, count_visits::VisitCounter};
+use crate::{
+    QueryError, ReplicaView,
+    count::RowValue,
+    count_sales::hour_ranges,
+    count_visits::{Scanner, VisitCounter},
+};
 
 const PROPERTY_PREFIX: &str = "props:";
 /// The fields with one value that are not dimensions of cells, with their stored names.
@@ -62,6 +66,38 @@ fn has_expired_origin(sale: &Sale, before_ms: i64) -> bool {
     sale.origin.is_none_or(|origin| origin.time.0 < before_ms)
 }
 
+/// Renews the summaries that the sales from a time on need. Returns the last sale of each order that needs a new one.
+pub(crate) fn renew_order_summaries(
+    replica: ReplicaView<'_>,
+    before: UnixMillis,
+    summaries: &mut Vec<Summary>,
+) -> Result<Vec<(SaleOrigin, Sale)>, QueryError> {
+    let mut last_sales = BTreeMap::<String, Sale>::new();
+    replica
+        .source
+        .for_each_sale((before, UnixMillis(i64::MAX)), replica.rows, &mut |sale| {
+            if has_expired_origin(sale, before.0) {
+                let last = last_sales
+                    .entry(sale.order_id.clone())
+                    .or_insert_with(|| sale.clone());
+                last.time = last.time.max(sale.time);
+            }
+            ControlFlow::Continue(())
+        })?;
+    let mut new = Vec::new();
+    for sale in last_sales.into_values() {
+        match replica.source.order_summary(&sale.order_id, replica.rows)? {
+            Some(known) if known.needed_until_ms >= before.0 => {}
+            Some(known) => summaries.push(Summary {
+                needed_until_ms: sale.time.0,
+                ..known
+            }),
+            None => new.extend(sale.origin.map(|origin| (origin, sale))),
+        }
+    }
+    Ok(new)
+}
+
 impl VisitCounter<'_> {
     /// Returns the groups of a sale whose visit has expired, or `None` if no summary has its attributes.
     pub(crate) fn summarized_groups(
@@ -98,49 +134,22 @@ impl VisitCounter<'_> {
         Ok(Some(groups))
     }
 
-    /// Adds the summaries that the later orders and refunds need before the visits up to a time expire.
+    /// Returns the summaries of some orders.
     pub(crate) fn summarize_orders(
         &self,
-        links: Arc<UserLinks>,
-        before: UnixMillis,
-        summaries: &mut Vec<Summary>,
-    ) -> Result<(), QueryError> {
-        let mut last_sales = BTreeMap::<String, Sale>::new();
-        self.source
-            .for_each_sale((before, UnixMillis(i64::MAX)), self.rows, &mut |sale| {
-                if has_expired_origin(sale, before.0) {
-                    let last = last_sales
-                        .entry(sale.order_id.clone())
-                        .or_insert_with(|| sale.clone());
-                    last.time = last.time.max(sale.time);
-                }
-                ControlFlow::Continue(())
-            })?;
-        let mut new = Vec::new();
-        for sale in last_sales.into_values() {
-            match self.source.order_summary(&sale.order_id, self.rows)? {
-                Some(known) if known.needed_until_ms >= before.0 => {}
-                Some(known) => summaries.push(Summary {
-                    needed_until_ms: sale.time.0,
-                    ..known
-                }),
-                None => new.extend(sale.origin.map(|origin| (origin, sale))),
-            }
-        }
+        new: &[(SaleOrigin, Sale)],
+    ) -> Result<Vec<Summary>, QueryError> {
         let zone = self.source.zone();
         let hours = new.iter().map(|(origin, _)| zone.hour_of(origin.time));
         let ranges = hour_ranges(zone, hours.collect());
-        let loaded = self
-            .load_visits(&ranges)?
-            .ok_or(QueryError::TooManyEvents)?;
-        let people = self
-            .load_people(Arc::clone(&links), &loaded)?
-            .ok_or(QueryError::TooManyEvents)?;
+        let (scanner, mut summaries) = (self.value_scanner(&ranges)?, Vec::new());
+        let Some(People { links, .. }) = scanner.people.as_deref() else {
+            return Ok(summaries);
+        };
         let mut values =
             ValuesByOrder::from_iter(new.iter().map(|(origin, _)| (origin.mark, BTreeSet::new())));
-        for (mut visits, range) in loaded.into_iter().zip(ranges) {
-            visits.set_people(Arc::clone(&people));
-            self.read_attributes(&visits, &range, &mut values)?;
+        for range in ranges {
+            Self::read_attributes(&scanner, &range, &mut values)?;
         }
         for (origin, sale) in new {
             if let Some(values) = values.remove(&origin.mark).filter(|it| !it.is_empty()) {
@@ -158,17 +167,16 @@ impl VisitCounter<'_> {
                         .filter(|person| *person != origin.visitor.0),
                         values: values.into_iter().collect(),
                     }),
-                    user_id: Some(sale.user_id).filter(|id| !id.is_empty()),
+                    user_id: Some(sale.user_id.clone()).filter(|id| !id.is_empty()),
                 });
             }
         }
-        Ok(())
+        Ok(summaries)
     }
 
     /// Adds the values of those `orders` whose events are in a range.
     fn read_attributes(
-        &self,
-        visits: &SiteVisits,
+        scanner: &Scanner<'_>,
         range: &Range<UnixMillis>,
         orders: &mut ValuesByOrder,
     ) -> Result<(), QueryError> {
@@ -187,14 +195,8 @@ impl VisitCounter<'_> {
         while let Some(mut fields) = scans.pop() {
             fields.push(Field::OrderMark);
             let mut properties = BTreeSet::new();
-            for mut row in self
-                .scan(
-                    visits,
-                    Filter::orders(),
-                    &fields,
-                    vec![range.clone()],
-                    Vec::new(),
-                )?
+            for mut row in scanner
+                .group(Filter::orders(), &fields, range.clone())?
                 .rows
             {
                 let mark = row

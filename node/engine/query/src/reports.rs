@@ -1,4 +1,4 @@
-//! The report engine, which computes a response from a request and a site's state.
+//! Computes the response of a report from a request and a site's state.
 
 use std::collections::HashMap;
 
@@ -8,28 +8,24 @@ use ringtail_api_model::{
     StatsOptions, StatsQueryEcho, StatsRemainder, StatsRequest, StatsResponse, StatsRow,
 };
 use ringtail_proto::UnixMillis;
-use ringtail_runtime::{run_in_background, run_urgent};
 use ringtail_scan::Field;
 
 use crate::{
-    cache::{BlockCache, TableCache},
-    cells::CellReader,
     change::change,
     comparison::CompareOption,
     consistency_token::ConsistencyToken,
     count::{CountedRow, REMAINDER_LABEL, RowValue, SpanResult},
     count_visits::VisitCounter,
     dimension::{Interval, QueryDimension},
+    engine::{LaneRequest, ReportEngine},
     error::QueryError,
     expired::{EXPIRED_NOTE, expired_before},
     imported::ImportCoverage,
-    lane::ScanLane,
     metric::empty_total,
     metric_value::MetricValue,
     order::sort_rows,
     plan::{OrderBy, QueryPlan, Span},
     replica_position::ReplicaPosition,
-    result_cache::ResultCache,
     source::{GoalInfo, ReplicaView, SiteInfo},
 };
 
@@ -39,6 +35,12 @@ const VISITORS_NOTE: &str = "visitors without their own id get a new hash each l
 const STALE_NOTE: &str = "no node with the site's latest events could be reached; the numbers are current only up to as_of";
 /// Added when a visit, usually a bot, had more events in an hour than are stored individually.
 const OVERFLOW_NOTE: &str = "for visits with more than 1,000 events in an hour, filters and combined dimensions only see the first 1,000";
+/// Added when the rows come from rollups that lack some values.
+const REMAINDER_NOTE: &str = "the rows come from totals with the 1,000 most frequent values of each hour, day or month, so a row lacks the events of the periods in which its value was rarer";
+/// Added when a filter on whole visits meets refunds of orders whose visits have expired.
+const EXPIRED_ORDERS_NOTE: &str = "for refunds of orders before expired_before, has_done sees only the order and not the other events of its visit";
+/// Added when stored visits lack some values.
+const FOLDED_NOTE: &str = "some hours had too many distinct values; their rarest ones are counted as (other), and filters do not see their text";
 /// Added when a result has money in several currencies.
 const CURRENCIES_NOTE: &str = "revenue in several currencies is a list with one amount per currency; set a reporting currency to convert them";
 /// Added when a result has an amount outside the reporting currency.
@@ -52,43 +54,7 @@ const EXPIRED_HISTORY_NOTE: &str = "the visits before expired_before were delete
 /// Added when a query counts users or depends on earlier visits.
 const PEOPLE_NOTE: &str = "visitors without a visitor id or user id count as one user per day; their visitor type, visit number and first source are unknown";
 
-/// Answers queries for all sites of a node. It is cheap to share and holds bounded caches of decoded rollups.
-pub struct ReportEngine {
-    /// Ranges with at most this many events are counted exactly, even without `include.exact`. The default is 500,000.
-    pub exact_events_max: u64,
-    /// The approximate number of events that a thread of an analysis holds at a time. The default is a million.
-    pub window_events: u64,
-    cache: TableCache,
-    blocks: BlockCache,
-    results: ResultCache,
-    pub(crate) fast: ScanLane,
-    slow: ScanLane,
-}
-
 impl ReportEngine {
-    /// Creates an engine with three caches of at most `cache_bytes_max` bytes each: sums, visits of single hours, and
-    /// visits of joined hours. A cache of results has half that size.
-    #[must_use]
-    pub fn new(cache_bytes_max: u64) -> Self {
-        Self {
-            exact_events_max: 500_000,
-            window_events: 1_000_000,
-            cache: TableCache::new(cache_bytes_max),
-            blocks: BlockCache::new(cache_bytes_max),
-            results: ResultCache::new(cache_bytes_max / 2),
-            fast: ScanLane::fast(),
-            slow: ScanLane::slow(),
-        }
-    }
-
-    /// Lowers the limits of one scan: the memory for visits and the number of rows before pagination.
-    pub fn limit_scans(&mut self, visits_bytes_max: usize, rows_max: usize) {
-        for limits in [&mut self.fast.limits, &mut self.slow.limits] {
-            limits.visits_bytes_max = limits.visits_bytes_max.min(visits_bytes_max);
-            limits.rows_max = limits.rows_max.min(rows_max);
-        }
-    }
-
     /// Runs a query.
     ///
     /// `now` determines which day is today. `is_cancelled` is polled periodically and aborts a long report by returning
@@ -117,61 +83,32 @@ impl ReportEngine {
             now,
             CompareOption::REPORT,
         )?;
-        match run_urgent(|| self.execute(&plan, site, replica, false, is_cancelled)) {
-            // A large query runs at low priority, so that it does not slow down ingest or small queries.
-            Err(QueryError::TooManyEvents | QueryError::TooManyRows(_)) => {
-                run_in_background(|| self.execute(&plan, site, replica, true, is_cancelled))
-            }
-            response => response,
-        }
-    }
-
-    pub(crate) const fn cell_reader<'a>(
-        &'a self,
-        site: &SiteInfo,
-        replica: ReplicaView<'a>,
-    ) -> CellReader<'a> {
-        CellReader {
-            site: site.id,
-            source: replica.source,
-            rows: replica.rows,
-            cache: &self.cache,
-        }
-    }
-
-    pub(crate) const fn visit_counter<'a>(
-        &'a self,
-        site: &'a SiteInfo,
-        replica: ReplicaView<'a>,
-        is_large: bool,
-        is_cancelled: &'a (dyn Fn() -> bool + Sync),
-    ) -> VisitCounter<'a> {
-        VisitCounter {
+        let request = LaneRequest {
             site,
-            source: replica.source,
-            rows: replica.rows,
-            blocks: &self.blocks,
-            results: &self.results,
-            lane: if is_large { &self.slow } else { &self.fast },
-            exact_events_max: self.exact_events_max,
-            is_last_lane: is_large,
+            replica,
+            filters: &[plan.filters.to_filter()],
+            is_large: false,
             is_cancelled,
-        }
+        };
+        self.run_in_lanes(&request, |visits| self.execute(&plan, replica, visits))
     }
 
     fn execute(
         &self,
         plan: &QueryPlan,
-        site: &SiteInfo,
         replica: ReplicaView<'_>,
-        is_large: bool,
-        is_cancelled: &(dyn Fn() -> bool + Sync),
+        visits: &VisitCounter<'_>,
     ) -> Result<StatsResponse, QueryError> {
-        let cells = self.cell_reader(site, replica);
-        let visits = self.visit_counter(site, replica, is_large, is_cancelled);
-        let mut result = SpanResult::new(plan, &plan.main, &cells, &visits)?;
+        let (site, cells) = (visits.site, self.cell_reader(visits.site, replica));
+        let mut result = SpanResult::new(plan, &plan.main, &cells, visits)?;
+        let memory = self.memory().reservation();
+        memory.grow(
+            plan.comparison
+                .as_ref()
+                .map_or(0, |_| result.memory_bytes()),
+        )?;
         let compared = match &plan.comparison {
-            Some(span) => Some((span, SpanResult::new(plan, span, &cells, &visits)?)),
+            Some(span) => Some((span, SpanResult::new(plan, span, &cells, visits)?)),
             None => None,
         };
         if plan.include.empty_buckets {
@@ -323,8 +260,14 @@ impl ResponseBuilder<'_> {
         let mut notes = self.notes(result, overflow_events.is_some());
         if results().any(|result| result.has_expired_days) {
             notes.push(EXPIRED_NOTE);
+        } else if results().any(|result| result.lacks_visits) {
+            notes.push(EXPIRED_ORDERS_NOTE);
         }
         notes.extend(lacks_history.then_some(EXPIRED_HISTORY_NOTE));
+        let has_remainder = results().any(|result| result.remainder_values > 0);
+        let lacks_values = results().any(|result| result.lacks_values);
+        notes.extend(has_remainder.then_some(REMAINDER_NOTE));
+        notes.extend(lacks_values.then_some(FOLDED_NOTE));
         let has_time_labels = plan.include.time_labels && plan.interval.is_some();
         let mut meta = StatsMetadata {
             index: self.position.index.0,
@@ -340,7 +283,9 @@ impl ResponseBuilder<'_> {
             )
             .to_string(),
             pending_late: source.pending_late() as u64,
-            is_exact: approximate.is_empty() && overflow_events.is_none() && !lacks_visits,
+            is_exact: approximate.is_empty()
+                && overflow_events.is_none()
+                && !(lacks_visits || has_remainder || lacks_values),
             expired_before: expired_before(source).map(|at| plan.calendar.rfc3339(at)),
             unlisted_events: overflow_events,
             approximate,

@@ -1,7 +1,5 @@
 //! The metrics of orders and refunds. They are defined in `ops/docs/orders.md`.
 
-use std::collections::BTreeMap;
-
 use ringtail_analytics::{ReportingCurrency, Sale, SalesKind, SalesTotal, block::IdSet};
 use ringtail_api_model::{Aggregation, Metric, MoneyCell};
 use ringtail_proto::{CurrencyCode, EventItem};
@@ -23,15 +21,22 @@ pub(crate) struct SalesSums {
 
 /// For each currency, a sum in millionths and the number of its terms.
 #[derive(Default)]
-struct Amounts(BTreeMap<CurrencyCode, (i128, u64)>);
+struct Amounts(Vec<(CurrencyCode, (i128, u64))>);
 
 impl Amounts {
     fn add(&mut self, amount: Option<(CurrencyCode, i128)>, terms: u64) {
         if let Some((currency, micros)) = amount {
-            let (sum, count) = self.0.entry(currency).or_default();
             // The limit is far above any real amount, and keeps the sum and its formatting from overflowing.
-            *sum += micros.clamp(-1 << 80, 1 << 80);
-            *count += terms;
+            let micros = micros.clamp(-1 << 80, 1 << 80);
+            if let Some((_, (sum, count))) = self.0.iter_mut().find(|(known, _)| *known == currency)
+            {
+                *sum += micros;
+                *count += terms;
+            } else {
+                // Nearly every row has one currency.
+                self.0.reserve_exact(1);
+                self.0.push((currency, (micros, terms)));
+            }
         }
     }
 }
@@ -92,16 +97,16 @@ impl SalesSums {
                 return MetricValue::Absent;
             }
         };
-        let mut amounts: Vec<_> = amounts.0.iter().collect();
-        amounts.sort_by_key(|(currency, _)| Some(**currency) != reporting);
-        let values = amounts.into_iter().map(|(currency, &(micros, sales))| {
+        let mut amounts = amounts.0.clone();
+        amounts.sort_by_key(|(currency, _)| (Some(*currency) != reporting, *currency));
+        let values = amounts.into_iter().map(|(currency, (micros, sales))| {
             let divisor = if metric.aggregation() == Aggregation::Mean {
                 sales
             } else {
                 1
             };
             MoneyValue {
-                amount: MoneyCell::new(*currency, micros, divisor),
+                amount: MoneyCell::new(currency, micros, divisor),
                 sales,
             }
         });

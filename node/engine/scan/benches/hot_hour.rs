@@ -12,17 +12,16 @@
 )]
 #![allow(clippy::disallowed_methods)]
 
+#[path = "../tests/scan/sources.rs"]
+mod sources;
 #[path = "../../analytics/benches/support/mod.rs"]
 mod support;
 
-use std::{sync::Arc, time::Instant};
+use std::time::Instant;
 
-use bytes::Bytes;
-use ringtail_analytics::{Dimension, HOUR_MS, SiteState, SiteView, block::VisitBlock};
-use ringtail_proto::{
-    Event, HourStart, LogIndex, SiteId, SiteRow, UnixMillis, stored::BatchWriter,
-};
-use ringtail_scan::{Field, Filter, Measure, Scan, ScanLimits, ScanQuery, Shard, SiteVisits};
+use ringtail_analytics::{Dimension, HOUR_MS, SiteState, SiteView};
+use ringtail_proto::{Event, HourStart, LogIndex, SiteId, UnixMillis, stored::BatchWriter};
+use ringtail_scan::{Field, Filter, Measure, Scan, ScanQuery};
 use support::{NO_ROWS, Pool, Random, START_MS};
 
 fn main() {
@@ -49,9 +48,6 @@ fn sum(view: &SiteView, by: Dimension) {
 
 fn scan(view: &SiteView, by: Dimension) {
     let range = (UnixMillis(START_MS), UnixMillis(START_MS + HOUR_MS));
-    let read = |_: SiteRow, row: &Bytes| Ok(Arc::new(VisitBlock::decode(row).unwrap()));
-    let visits = SiteVisits::load(view, range, &NO_ROWS, &read, usize::MAX);
-    let visits = visits.unwrap().unwrap();
     let query = ScanQuery {
         filter: Filter::everything(),
         group_by: Vec::from_iter((by != Dimension::Total).then_some(Field::Dimension(by))),
@@ -59,11 +55,7 @@ fn scan(view: &SiteView, by: Dimension) {
         goals: Vec::new(),
         measures: vec![Measure::WholeVisits],
     };
-    let limits = ScanLimits {
-        rows_max: usize::MAX,
-        is_cancelled: &|| false,
-    };
-    let result = Scan::new(&visits, &query).count(Shard::WHOLE, &limits);
+    let result = Scan::new(&query).run(&sources::source(view, &NO_ROWS, &sources::cache()));
     let visitors = result.unwrap().rows.into_iter().map(|row| row.visitors);
     assert_eq!(visitors.sum::<u64>(), 100_000);
 }

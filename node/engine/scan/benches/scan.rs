@@ -14,28 +14,22 @@
 )]
 #![allow(clippy::disallowed_methods)]
 
+#[path = "../tests/scan/sources.rs"]
+mod sources;
 #[path = "../../analytics/benches/support/mod.rs"]
 mod support;
 
 use std::{
-    cell::OnceCell,
-    collections::BTreeMap,
     fs::File,
     io::{BufWriter, Write},
     path::PathBuf,
     process::Command,
-    sync::Arc,
-    thread,
     time::Instant,
 };
 
-use bytes::Bytes;
-use ringtail_analytics::{Dimension, SiteView, StateError, block::VisitBlock};
-use ringtail_proto::{Event, SiteRow, Text, UnixMillis};
-use ringtail_scan::{
-    Field, Filter, Matcher, Measure, ReadHours, Scan, ScanLimits, ScanQuery, ScanResult, Shard,
-    SiteVisits, StoredHoursKey,
-};
+use ringtail_analytics::{Dimension, SiteView};
+use ringtail_proto::{Event, Text, UnixMillis};
+use ringtail_scan::{Field, Filter, Matcher, Measure, Scan, ScanCache, ScanQuery, ScanResult};
 
 use support::{
     Rows, START_MS, event_count,
@@ -99,14 +93,7 @@ fn main() {
     ];
     let mut found = Vec::new();
     let mut found_again = Vec::new();
-    let hours = shop.rows.iter();
-    let hours = hours.filter(|(row, _)| matches!(row, SiteRow::Rows(_)));
-    let cache = WarmCache {
-        rows: hours
-            .map(|(row, value)| (*row, read_uncached(*row, value).unwrap()))
-            .collect(),
-        joined: OnceCell::new(),
-    };
+    let cache = ScanCache::new(4 << 30, 1 << 30);
     for (name, filter, group_by, measures) in queries {
         let query = ScanQuery {
             filter,
@@ -118,7 +105,7 @@ fn main() {
         let times = [1, 2].map(|threads| {
             let times = (0..3).map(|_| {
                 let started = Instant::now();
-                let result = run_query(&view, &shop.rows, &read_uncached, &query, threads);
+                let result = run_query(&view, &shop.rows, &sources::cache(), &query, threads);
                 assert!(!result.rows.is_empty());
                 started.elapsed().as_secs_f64() * 1e3
             });
@@ -184,52 +171,16 @@ impl EventsFile {
     }
 }
 
-/// Decodes a row without caching, as for the first query.
-fn read_uncached(_: SiteRow, row: &Bytes) -> Result<Arc<VisitBlock>, StateError> {
-    Ok(Arc::new(VisitBlock::decode(row).unwrap()))
-}
-
-/// A warm cache, as for a repeated query over the same hours.
-struct WarmCache {
-    rows: BTreeMap<SiteRow, Arc<VisitBlock>>,
-    joined: OnceCell<Option<Arc<VisitBlock>>>,
-}
-
-impl ReadHours for WarmCache {
-    fn row(&self, row: SiteRow, _: &Bytes) -> Result<Arc<VisitBlock>, StateError> {
-        Ok(Arc::clone(&self.rows[&row]))
-    }
-
-    fn joined(
-        &self,
-        _: StoredHoursKey,
-        join: &mut dyn FnMut() -> Result<Option<Arc<VisitBlock>>, StateError>,
-    ) -> Result<Option<Arc<VisitBlock>>, StateError> {
-        Ok(self.joined.get_or_init(|| join().unwrap()).clone())
-    }
-}
-
-/// Loads the visits and runs a query.
 fn run_query(
     view: &SiteView,
     rows: &Rows,
-    read: &dyn ReadHours,
+    cache: &ScanCache,
     query: &ScanQuery,
     threads: usize,
 ) -> ScanResult {
-    let range = (query.buckets[0].start, query.buckets[0].end);
-    let visits = SiteVisits::load(view, range, rows, read, 1 << 30).unwrap();
-    let visits = visits.unwrap();
-    let limits = ScanLimits {
-        rows_max: 1_000_000,
-        is_cancelled: &|| false,
-    };
-    let (scan, limits) = (&Scan::new(&visits, query), &limits);
-    let shards = thread::scope(|scope| {
-        let running: Vec<_> = Shard::all(threads)
-            .map(|shard| scope.spawn(move || scan.count(shard, limits).unwrap()))
-            .collect();
-        running.into_iter().map(|it| it.join().unwrap()).collect()
-    });
-    ScanResult::merge(shards, limits).unwrap()
+    let mut source = sources::source(view, rows, cache);
+    if threads > 1 {
+        source.run_on_threads = &sources::on_two_threads;
+    }
+    Scan::new(query).run(&source).unwrap()
 }

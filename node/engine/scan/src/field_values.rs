@@ -22,7 +22,7 @@ pub(crate) const REMAINDER_NUMBER: u32 = 0;
 /// The distinct values of one field.
 pub(crate) struct FieldValues {
     pub(crate) field: Field,
-    texts: TextTable,
+    pub(crate) texts: TextTable,
     cache: ValueCache<u32>,
 }
 
@@ -41,6 +41,10 @@ impl FieldValues {
             texts,
             cache: ValueCache::default(),
         }
+    }
+
+    pub(crate) fn forget_blocks(&mut self) {
+        self.cache = ValueCache::default();
     }
 
     /// Returns the column of a block that holds each event's value, if there is one.

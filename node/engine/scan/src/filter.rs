@@ -26,6 +26,7 @@ pub enum Filter {
 pub struct Matcher {
     matches: Arc<dyn Fn(&str) -> bool + Send + Sync>,
     pub(crate) is_slow: bool,
+    memory_bytes: usize,
 }
 
 impl Matcher {
@@ -34,6 +35,7 @@ impl Matcher {
         Self {
             matches: Arc::new(matches),
             is_slow: false,
+            memory_bytes: 0,
         }
     }
 
@@ -42,6 +44,15 @@ impl Matcher {
         Self {
             is_slow: true,
             ..Self::new(matches)
+        }
+    }
+
+    /// States the memory that the matcher can take.
+    #[must_use]
+    pub fn with_memory(self, memory_bytes: usize) -> Self {
+        Self {
+            memory_bytes,
+            ..self
         }
     }
 
@@ -137,6 +148,36 @@ impl Filter {
             Self::Not(child) => !child.matches_event(values),
             Self::HasDone(child) => child.matches_event(values),
             Self::Value(field, matcher) => values(field).iter().any(|it| matcher.matches(it)),
+        }
+    }
+
+    /// Returns the result for all events without revenue and without an order, or `None` if it depends on other fields.
+    pub(crate) fn result_without_sale(&self) -> Option<bool> {
+        match self {
+            Self::All(children) | Self::Any(children) => {
+                let deciding = matches!(self, Self::Any(_));
+                let results = Vec::from_iter(children.iter().map(Self::result_without_sale));
+                if results.contains(&Some(deciding)) {
+                    Some(deciding)
+                } else {
+                    (!results.contains(&None)).then_some(!deciding)
+                }
+            }
+            Self::Not(child) => child.result_without_sale().map(|is_match| !is_match),
+            Self::Value(Field::Revenue | Field::Currency | Field::OrderMark, _) => Some(false),
+            Self::Value(..) | Self::HasDone(_) => None,
+        }
+    }
+
+    /// Returns the memory that the filter's matchers can take.
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        match self {
+            Self::All(children) | Self::Any(children) => {
+                children.iter().map(Self::memory_bytes).sum()
+            }
+            Self::Not(child) | Self::HasDone(child) => child.memory_bytes(),
+            Self::Value(_, matcher) => matcher.memory_bytes,
         }
     }
 

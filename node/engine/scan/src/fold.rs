@@ -5,7 +5,7 @@ mod engagement;
 mod visit_metrics;
 mod web_vitals;
 
-use std::{hint::black_box, ops::BitXor, sync::Arc};
+use std::sync::Arc;
 
 use ringtail_analytics::{
     Dimension, HOUR_MS,
@@ -17,21 +17,59 @@ use crate::{
     RevenueConverter, UserLinks,
     evaluator::{FilterContext, FilterEvaluator, PrefilterResult, SegmentMatch},
     event_set::EventSet,
-    field::Field,
+    field::{Field, HistoryField},
     field_values::FieldValues,
     goals::GoalMatcher,
     groups::{GroupList, Groups},
-    people::People,
-    query::{Measure, ScanError, ScanLimits, ScanQuery, ScanResult, ScanRow},
-    refs::{EventRef, ValueRef, VisitRef},
+    query::{Measure, ScanError, ScanQuery, ScanRow},
+    refs::{EventRef, VisitRef},
     rows::RowAccumulator,
     site_visits::{SiteVisits, row_error_for},
     whole_visits::SegmentRef,
+    windows::has_hour_in,
 };
 use engagement::EngagementScratch;
 use visit_metrics::VisitMetricOptions;
 
-/// Aggregates the visits of a shard.
+/// The approximate memory of a row without its texts, on its way into a report.
+const ROW_BYTES: usize = 600;
+
+/// The state of a scan that outlasts a window.
+pub(crate) struct Tallies {
+    pub(crate) groups: Groups,
+    pub(crate) rows: RowAccumulator,
+    pub(crate) unlisted_events: u64,
+    pub(crate) last_unlisted_hour: Option<HourStart>,
+    pub(crate) lacks_values: bool,
+}
+
+impl Tallies {
+    pub(crate) fn new(query: &ScanQuery) -> Self {
+        Self {
+            groups: Groups::new(
+                &query.group_by,
+                &query.filter,
+                &GoalMatcher::new(&query.goals),
+            ),
+            rows: RowAccumulator::new(&query.buckets),
+            unlisted_events: 0,
+            last_unlisted_hour: None,
+            lacks_values: false,
+        }
+    }
+
+    /// Returns the approximate memory of the rows without their ids. A report holds each value as a text and as a label.
+    pub(crate) fn rows_bytes(&self) -> usize {
+        let rows = self.rows.len();
+        let texts = self
+            .groups
+            .texts()
+            .map(|texts| texts.bytes() + 2 * rows * texts.mean_len());
+        rows * ROW_BYTES + texts.sum::<usize>()
+    }
+}
+
+/// Aggregates the visits of a window.
 pub(crate) struct ScanFold<'a> {
     query: &'a ScanQuery,
     blocks: &'a [Arc<VisitBlock>],
@@ -41,7 +79,6 @@ pub(crate) struct ScanFold<'a> {
     /// The visit-level and the event-level part of the filter.
     visit_filter: FilterEvaluator<'a>,
     event_filter: FilterEvaluator<'a>,
-    groups: Groups,
     /// Whether all events of a visit are in the same groups.
     shares_groups: bool,
     pages: FieldValues,
@@ -53,8 +90,7 @@ pub(crate) struct ScanFold<'a> {
     with_revenue: bool,
     with_users: bool,
     with_vitals: bool,
-    /// The users and visit histories. The last block is their dictionary.
-    people: Option<&'a People>,
+    visits: &'a SiteVisits,
     converter: Option<&'a RevenueConverter>,
     visit_metrics: Option<VisitMetricOptions>,
     engagement: Option<EngagementScratch>,
@@ -64,18 +100,18 @@ pub(crate) struct ScanFold<'a> {
     needs_events: bool,
     /// Whether only the filter can need individual events, and no grouping, revenue or engagement measure does.
     counts_segments: bool,
-    rows: RowAccumulator<'a>,
-    unlisted_events: u64,
-    last_unlisted_hour: Option<HourStart>,
+    pub(crate) tallies: Tallies,
     /// Scratch space for the matching events of a visit, each set paired with the index of its segment.
     passing: Vec<(usize, EventSet)>,
 }
 
 impl<'a> ScanFold<'a> {
-    pub(crate) fn new(
+    /// Creates a fold that adds to earlier tallies.
+    pub(crate) fn resume(
         query: &'a ScanQuery,
         visits: &'a SiteVisits,
         is_cancelled: &'a dyn Fn() -> bool,
+        tallies: Tallies,
     ) -> Self {
         let blocks = &visits.blocks;
         let goals = GoalMatcher::new(&query.goals);
@@ -92,7 +128,7 @@ impl<'a> ScanFold<'a> {
             is_split: vec![None; blocks.len()],
             visit_filter: FilterEvaluator::new(&visit_filter, &goals, is_cancelled),
             event_filter: FilterEvaluator::new(&event_filter, &goals, is_cancelled),
-            groups: Groups::new(&query.group_by, &query.filter, &goals),
+
             shares_groups,
             pages: FieldValues::new(Field::Dimension(Dimension::Page), &goals),
             with_pages: query.needs_entry_or_exit_pages(),
@@ -102,7 +138,7 @@ impl<'a> ScanFold<'a> {
             with_revenue: query.has_measure(Measure::Revenue),
             with_users: query.has_measure(Measure::Users),
             with_vitals: query.has_measure(Measure::WebVitals),
-            people: visits.people.as_deref(),
+            visits,
             converter: visits.converter.as_deref(),
             visit_metrics: VisitMetricOptions::for_query(query),
             engagement: query
@@ -111,19 +147,19 @@ impl<'a> ScanFold<'a> {
             counts_all: !query.filter.uses_field(|_| true),
             needs_events,
             counts_segments: shares_groups && !measures.iter().any(|it| query.has_measure(*it)),
-            rows: RowAccumulator::new(&query.buckets),
+            tallies,
             query,
             blocks,
             goals,
-            unlisted_events: 0,
-            last_unlisted_hour: None,
+
             passing: Vec::new(),
         }
     }
 
-    /// See [`Scan::merging_buckets`](super::Scan::merging_buckets).
-    pub(super) const fn merge_buckets(&mut self, merged_into: &'a [u32]) {
-        self.rows.merged_into = merged_into;
+    /// Returns the tallies, which another window can continue.
+    pub(crate) fn suspend(mut self) -> Tallies {
+        self.tallies.groups.forget_blocks();
+        self.tallies
     }
 
     /// Decompresses the needed columns of a block and returns the prefilter result for each segment.
@@ -134,11 +170,29 @@ impl<'a> ScanFold<'a> {
         let mut columns = self.query.columns(&block.span());
         if self.with_users
             && self.needs_events
-            && self.people.is_some_and(|it| it.links.has_shared_devices())
+            && self
+                .visits
+                .people
+                .as_ref()
+                .is_some_and(|it| it.links.has_shared_devices())
         {
             columns.add_times();
         }
         block.unpack(&columns).map_err(row_error_for(block))?;
+        // The window has only a few visits of a neighbouring block.
+        if !has_hour_in(block, &self.visits.range) {
+            return Ok(vec![SegmentMatch::Maybe; block.segments().len()]);
+        }
+        let is_first_source = |field: &Field| *field == Field::History(HistoryField::FirstSource);
+        self.tallies.lacks_values |= self.visits.lacks_first_sources
+            && (self.query.group_by.iter().any(is_first_source)
+                || self.query.filter.uses_field(is_first_source));
+        // Other fields show their folded values as a row.
+        self.tallies.lacks_values |= self
+            .query
+            .filter
+            .uses_field(|field| field.is_folded_in(block))
+            || self.query.group_by.contains(&Field::Goal) && Field::Goal.is_folded_in(block);
         let visit_filter = self
             .visit_filter
             .prefilter(block_index, self.blocks, &mut self.goals);
@@ -158,18 +212,15 @@ impl<'a> ScanFold<'a> {
         Ok(by_segment)
     }
 
-    /// Fails when a limit is reached.
-    pub(crate) fn check(&self, limits: &ScanLimits<'_>) -> Result<(), ScanError> {
-        limits.check(self.rows.len())
-    }
-
     /// Prepares a block on its first use.
     #[inline(always)]
     fn open(&mut self, segment: &SegmentRef<'_>) {
         if let Some(is_split @ None) = self.is_split.get_mut(segment.block_index as usize) {
             *is_split = Some(self.query.splits_an_hour(&segment.block.span()));
-            if self.counts_all {
-                self.groups.preload(segment.block_index, self.blocks);
+            if self.counts_all && has_hour_in(segment.block, &self.visits.range) {
+                self.tallies
+                    .groups
+                    .preload(segment.block_index, self.blocks);
             }
         }
     }
@@ -183,27 +234,7 @@ impl<'a> ScanFold<'a> {
             && (!segment.block.is_joined() || is_hour_split())
     }
 
-    /// Prefetches segments, given by block and index, and then their events into the CPU cache. Short loops let the
-    /// loads overlap, whereas counting would wait for each in turn.
-    pub(crate) fn prefetch(&self, locations: impl Iterator<Item = (u32, u32)> + Clone) {
-        let segments = locations.filter_map(|(block_index, number)| {
-            SegmentRef::new(block_index, self.blocks.get(block_index as usize)?, number)
-        });
-        let fetched = segments
-            .clone()
-            .map(|segment| segment.segment.events.0 ^ segment.segment.origin().unwrap_or_default());
-        black_box(fetched.fold(0, BitXor::bitxor));
-        let fetched = segments.map(|segment| {
-            let first = segment.segment.positions().start;
-            let values = self.groups.column(segment.block_index, self.blocks);
-            let value = values.and_then(|values| values.get(first));
-            let kind = segment.block.kinds(segment.segment).first().copied();
-            u32::from(kind.unwrap_or_default()) ^ value.unwrap_or_default()
-        });
-        black_box(fetched.fold(0, BitXor::bitxor));
-    }
-
-    /// Counts a visit. All visits of a visitor must be counted consecutively.
+    /// Counts a visit.
     pub(crate) fn count(&mut self, segments: &[SegmentRef<'_>]) {
         self.count_visit(segments, false);
     }
@@ -215,7 +246,7 @@ impl<'a> ScanFold<'a> {
             segments,
             self.counts_all && segments.iter().all(|it| it.unlisted().is_none()),
         );
-        self.rows.take_total()
+        self.tallies.rows.take_total()
     }
 
     /// Like [`Self::count`], for the common case of a single segment whose events all match.
@@ -235,18 +266,20 @@ impl<'a> ScanFold<'a> {
             return;
         };
         let mut links_if_shared = None;
-        if let Some(people) = self.people {
-            visit.history = ValueRef {
-                block: self.blocks.len() as u32 - 1,
-                id: people.history(first.segment),
-            };
+        if let Some(people) = &self.visits.people {
+            visit.history = self.visits.history(first.segment);
             if self.with_users {
-                self.rows.users.clear();
-                self.rows.users.extend(people.links.user(first.segment));
+                self.tallies.rows.users.clear();
+                self.tallies
+                    .rows
+                    .users
+                    .push(people.links.person(first.segment));
                 if !self.needs_events {
-                    self.rows
-                        .users
-                        .extend(people.links.users_during(first.segment));
+                    self.tallies.rows.users.extend(
+                        people
+                            .links
+                            .users_during(first.segment.visitor, first.segment.run),
+                    );
                 } else if people.links.is_shared(first.segment.visitor) {
                     links_if_shared = Some(&*people.links);
                 }
@@ -286,7 +319,8 @@ impl<'a> ScanFold<'a> {
         if self.with_pages && !self.tests_entries {
             visit.find_pages(segments, self.with_exits);
         }
-        self.rows
+        self.tallies
+            .rows
             .begin_visit(first.segment.visitor, visit.is_attended);
         let shared = self.shares_groups;
         let shared = shared.then(|| self.groups(&visit, &EventRef::placeholder(None)));
@@ -352,10 +386,10 @@ impl<'a> ScanFold<'a> {
             };
             let times =
                 EventTimes::new(segment, links_if_shared.is_some() || self.is_split(segment));
-            let hour = self.rows.bucket(segment.time_ms(0));
+            let hour = self.tallies.rows.bucket(segment.time_ms(0));
             let kinds = segment.block.kinds(segment.segment);
             let first = segment.segment.positions().start;
-            let values = self.groups.column(events.block, self.blocks);
+            let values = self.tallies.groups.column(events.block, self.blocks);
             for position in events.positions() {
                 let kind = kinds.get(position - first).copied();
                 if kind == Some(ENGAGEMENT) {
@@ -365,20 +399,24 @@ impl<'a> ScanFold<'a> {
                     Some(time_ms) => {
                         if let Some(links) = links_if_shared {
                             let (visitor, run) = (segment.segment.visitor, segment.segment.run);
-                            self.rows.users.clear();
-                            self.rows
+                            self.tallies.rows.users.clear();
+                            self.tallies
+                                .rows
                                 .users
                                 .extend(links.user_of_event(visitor, run, time_ms));
                         }
-                        self.rows.bucket(time_ms)
+                        self.tallies.rows.bucket(time_ms)
                     }
                     None => hour,
                 };
                 let counted = (1, u32::from(kind == Some(PAGEVIEW)));
                 if let Some(values) = values.filter(|_| !self.with_revenue) {
                     let value = values.get(position).unwrap_or_default();
-                    let group = self.groups.for_value(events.block, value, self.blocks);
-                    self.rows.count(bucket, group, counted);
+                    let group = self
+                        .tallies
+                        .groups
+                        .for_value(events.block, value, self.blocks);
+                    self.tallies.rows.count(bucket, group, counted);
                     is_counted = true;
                     continue;
                 }
@@ -390,15 +428,17 @@ impl<'a> ScanFold<'a> {
                 });
                 let own = match shared {
                     Some(_) => GroupList::new(),
-                    None => self
-                        .groups
-                        .for_event(visit, &event, &mut self.goals, self.blocks),
+                    None => {
+                        self.tallies
+                            .groups
+                            .for_event(visit, &event, &mut self.goals, self.blocks)
+                    }
                 };
                 for group in shared.unwrap_or(&own) {
                     is_counted = true;
-                    self.rows.count(bucket, *group, counted);
+                    self.tallies.rows.count(bucket, *group, counted);
                     if let Some(money) = revenue
-                        && let Some(extra) = self.rows.extra(bucket, *group)
+                        && let Some(extra) = self.tallies.rows.extra(bucket, *group)
                     {
                         extra.cell.add_money(&[money]);
                     }
@@ -411,16 +451,18 @@ impl<'a> ScanFold<'a> {
     /// Returns the groups of an event.
     #[inline(always)]
     fn groups(&mut self, visit: &VisitRef, event: &EventRef) -> GroupList {
-        self.groups
+        self.tallies
+            .groups
             .for_event(visit, event, &mut self.goals, self.blocks)
     }
 
     /// Records the unlisted events, which a query on individual events cannot inspect.
     fn record_unlisted(&mut self, visit: &VisitRef, segments: &[SegmentRef<'_>]) {
         for (unlisted, time_ms) in unlisted(visit, segments) {
-            if self.rows.bucket(time_ms).is_some() {
-                self.unlisted_events += u64::from(unlisted.totals.events);
-                self.last_unlisted_hour = self.last_unlisted_hour.max(unlisted.legacy_hour);
+            if self.tallies.rows.bucket(time_ms).is_some() {
+                self.tallies.unlisted_events += u64::from(unlisted.totals.events);
+                self.tallies.last_unlisted_hour =
+                    self.tallies.last_unlisted_hour.max(unlisted.legacy_hour);
             }
         }
     }
@@ -451,9 +493,9 @@ impl<'a> ScanFold<'a> {
         for (unlisted, time_ms) in unlisted(visit, segments) {
             is_counted |= self.count_sums(time_ms, &unlisted.totals, groups);
             if self.with_revenue && !unlisted.revenue.is_empty() {
-                let bucket = self.rows.bucket(time_ms);
+                let bucket = self.tallies.rows.bucket(time_ms);
                 for group in groups {
-                    if let Some(extra) = self.rows.extra(bucket, *group) {
+                    if let Some(extra) = self.tallies.rows.extra(bucket, *group) {
                         for money in &unlisted.revenue {
                             extra.cell.add_money(&[self
                                 .converter
@@ -472,25 +514,12 @@ impl<'a> ScanFold<'a> {
         if totals.events == 0 {
             return false;
         }
-        let bucket = self.rows.bucket(time_ms);
+        let bucket = self.tallies.rows.bucket(time_ms);
         for group in groups {
             let counts = (totals.events, totals.pageviews);
-            self.rows.count(bucket, *group, counts);
+            self.tallies.rows.count(bucket, *group, counts);
         }
         !groups.is_empty()
-    }
-
-    pub(crate) fn finish(self, limits: &ScanLimits<'_>) -> Result<ScanResult, ScanError> {
-        self.check(limits)?;
-        let rows = self.rows.finish(&self.groups);
-        let rows = rows
-            .zip(1..)
-            .map(|(row, rows)| limits.check(rows).map(|()| row));
-        Ok(ScanResult {
-            rows: rows.collect::<Result<_, _>>()?,
-            unlisted_events: self.unlisted_events,
-            last_unlisted_hour: self.last_unlisted_hour,
-        })
     }
 }
 

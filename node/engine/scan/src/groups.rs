@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use hashbrown::HashMap;
-use ringtail_analytics::block::{EventColumn, HitKind, PackedColumn, VisitBlock, item_field};
+use ringtail_analytics::block::{
+    EventColumn, HitKind, PackedColumn, TextTable, VisitBlock, item_field,
+};
 use ringtail_proto::Text;
 use smallvec::SmallVec;
 
@@ -54,6 +56,19 @@ impl Groups {
                 .any(Field::is_item_field)
                 .then(|| (filter.split_items().0, ValueCache::default())),
         }
+    }
+
+    /// Drops the results that refer to the blocks of a window. The groups keep their numbers.
+    pub(crate) fn forget_blocks(&mut self) {
+        self.fields.iter_mut().for_each(FieldValues::forget_blocks);
+        if let Some((_, cache)) = &mut self.item_filter {
+            *cache = ValueCache::default();
+        }
+    }
+
+    /// Returns the distinct values of each field.
+    pub(crate) fn texts(&self) -> impl Iterator<Item = &TextTable> {
+        self.fields.iter().map(|field| &field.texts)
     }
 
     /// Returns the column of a block that alone determines an event's group, if there is one.

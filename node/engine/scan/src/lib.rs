@@ -3,35 +3,40 @@
 //! This crate is part of the *query* stage. It computes the reports that need individual events: filters, combined dimensions, exact counts,
 //! funnels, journeys and cohorts.
 //!
-//! [`SiteVisits`] loads the [blocks](ringtail_analytics::block) of a time range, from memory and from stored hours. A
-//! [`Scan`] walks them visitor by visitor, so distinct visitors are counted along the way, and aggregates the events
-//! that match the [`Filter`] with one set of metric definitions. An [`Analyzer`] reads longer periods in windows.
+//! A [`ScanSource`] supplies the [blocks](ringtail_analytics::block) of a site, from memory and from stored hours. Both a
+//! [`Scan`] and an [`Analyzer`] read them in windows of limited size, so the length of a period does not decide their
+//! memory. A scan aggregates the events that match its [`Filter`] with one set of metric definitions.
 //!
 //! The crate deliberately knows no stored format, and has no clock, I/O or threads of its own. The replicated state in
 //! `ringtail-analytics` does not depend on it, so a change here cannot make replicas diverge.
 
 mod analysis;
+mod cache;
+mod distinct;
 mod evaluator;
 mod event_set;
 mod field;
 mod field_values;
 mod filter;
 mod fold;
+mod folded_values;
 mod goals;
 mod groups;
+mod history;
 mod measures;
 mod people;
 mod query;
 mod refs;
-mod returning;
 mod revenue_converter;
 mod rows;
 mod site_visits;
-mod stored_hours;
+mod source;
 mod user_links;
 mod value_cache;
+mod visit_index;
 mod walk;
 mod whole_visits;
+mod windows;
 
 pub use analysis::{
     AnalysisSource, Analyzer, AttributionCounts, AttributionQuery, CONVERSION_PARTS, Cause,
@@ -42,13 +47,13 @@ pub use analysis::{
     RevenueTotals, StepCounts, SuggestedStep, TouchModel, VariantCounts, VisitKey, VisitList,
     VisitListQuery, VisitMetric, VisitSelection, VisitStep,
 };
+pub use cache::ScanCache;
 pub use field::{Field, HistoryField};
 pub use filter::{Filter, Matcher};
-pub use measures::{UserCount, VitalSamples};
-pub use people::{People, PeopleSource};
-pub use query::{Measure, ScanError, ScanLimits, ScanQuery, ScanResult, ScanRow};
+pub use measures::VitalSamples;
+pub use people::People;
+pub use query::{Measure, ScanError, ScanQuery, ScanResult, ScanRow};
 pub use revenue_converter::RevenueConverter;
-pub use site_visits::{Shard, SiteVisits};
-pub use stored_hours::{ReadHours, StoredHoursKey};
+pub use source::{RunOnThreads, ScanLimits, ScanSource};
 pub use user_links::UserLinks;
 pub use walk::Scan;

@@ -1,28 +1,5 @@
 //! The measures of a scan's row that are not sums.
 
-use ringtail_analytics::block::IdSet;
-
-/// The distinct users of a row. A visitor who is not linked to a user counts as one.
-#[derive(Clone, Debug, Default)]
-pub struct UserCount {
-    /// The number of the row's visitors who are linked to a user.
-    pub(crate) linked_visitors: u64,
-    pub(crate) people: IdSet<u64>,
-}
-
-impl UserCount {
-    /// Returns the number of users, given the number of the row's visitors.
-    #[must_use]
-    pub fn among(&self, visitors: u64) -> u64 {
-        visitors.saturating_sub(self.linked_visitors) + self.people.len() as u64
-    }
-
-    pub(crate) fn merge(&mut self, other: &Self) {
-        self.linked_visitors += other.linked_visitors;
-        self.people.extend(&other.people);
-    }
-}
-
 /// The samples of LCP and INP in milliseconds, and of CLS in thousandths.
 #[derive(Clone, Debug, Default)]
 pub struct VitalSamples(pub(crate) [Vec<u32>; 3]);

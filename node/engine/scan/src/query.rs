@@ -2,18 +2,13 @@
 
 use std::ops::Range;
 
-use hashbrown::HashMap;
 use ringtail_analytics::{
     Cell, Dimension, Goal, HOUR_MS, StateError,
     block::{ColumnSet, EventColumn},
 };
-use ringtail_proto::{HourStart, Text, UnixMillis};
+use ringtail_proto::{HourStart, OutOfMemory, Reservation, Text, UnixMillis};
 
-use crate::{
-    field::Field,
-    filter::Filter,
-    measures::{UserCount, VitalSamples},
-};
+use crate::{field::Field, filter::Filter, measures::VitalSamples};
 
 /// A query over a site's visits.
 #[derive(Clone, Debug)]
@@ -47,35 +42,13 @@ pub enum Measure {
     WebVitals,
 }
 
-/// The resource limits of a scan.
-pub struct ScanLimits<'a> {
-    /// The maximum number of result rows.
-    pub rows_max: usize,
-    /// Polled periodically and allowed to block. Returning `true` cancels the scan.
-    pub is_cancelled: &'a (dyn Fn() -> bool + Sync),
-}
-
-impl ScanLimits<'_> {
-    /// Fails if the scan is cancelled or has too many rows.
-    pub(crate) fn check(&self, rows: usize) -> Result<(), ScanError> {
-        if (self.is_cancelled)() {
-            return Err(ScanError::Cancelled);
-        }
-        if rows > self.rows_max {
-            Err(ScanError::TooManyRows)
-        } else {
-            Ok(())
-        }
-    }
-}
-
 /// The reason why a scan failed.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ScanError {
     /// The result exceeds the row limit.
     #[error("the result has too many rows")]
     TooManyRows,
-    /// An analysis exceeds its memory limit.
+    /// The query exceeds the memory budget, or reads too much for a short query.
     #[error("the period has too many events")]
     TooManyEvents,
     /// An analysis needs the events of an hour that predates event lists.
@@ -104,17 +77,14 @@ pub struct ScanRow {
     pub bounce_base_visits: u64,
     /// The number of visits that contribute to the engaged time.
     pub engaged_time_visits: u64,
-    /// The distinct users, if they were requested.
-    pub users: UserCount,
+    /// The distinct users, if they were requested. A visitor who is not linked to a user counts as one.
+    pub users: u64,
     /// The samples of the Web Vitals, if they were requested.
     pub vitals: VitalSamples,
 }
 
-/// The bucket and values of a row.
-type RowKey = (usize, Vec<Option<Text>>);
-
 /// The result of a scan.
-#[derive(Clone, Debug, Default)]
+#[derive(Debug, Default)]
 pub struct ScanResult {
     /// The non-empty rows.
     pub rows: Vec<ScanRow>,
@@ -123,6 +93,9 @@ pub struct ScanResult {
     pub unlisted_events: u64,
     /// The last hour in the range with events that predate event lists, if the query needs individual events.
     pub last_unlisted_hour: Option<HourStart>,
+    /// Whether an hour has folded some values that the query needs into its remainder.
+    pub lacks_values: bool,
+    pub(crate) memory: Vec<Reservation>,
 }
 
 impl ScanQuery {
@@ -138,6 +111,17 @@ impl ScanQuery {
                 || self.has_measure(Measure::WholeVisits) && field.is_page_field()
         };
         self.group_by.iter().any(is_needed) || self.filter.uses_field(is_needed)
+    }
+
+    /// Returns whether the events with revenue or an order, and the attributes of their visits, decide the result.
+    pub(crate) fn needs_only_sales(&self) -> bool {
+        self.filter.result_without_sale() == Some(false)
+            && !self.filter.tests_other_events()
+            && !self.needs_entry_or_exit_pages()
+            && self
+                .measures
+                .iter()
+                .all(|it| matches!(it, Measure::Revenue | Measure::Users))
     }
 
     /// Returns whether a bucket boundary falls inside one of these hours.
@@ -171,7 +155,7 @@ impl ScanQuery {
                 | Field::Item(_)
                 | Field::WholeItem
                 | Field::OrderMark => &[EventColumn::Details],
-                Field::History(_) => &[],
+                Field::History(_) => return,
                 Field::EntryHostname | Field::ExitHostname => {
                     &[EventColumn::Page, EventColumn::Hostname]
                 }
@@ -207,46 +191,19 @@ impl ScanQuery {
     }
 }
 
-impl ScanResult {
-    /// Merges the results of all shards. Each visitor belongs to exactly one shard.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a limit is reached.
-    pub fn merge(mut shards: Vec<Self>, limits: &ScanLimits<'_>) -> Result<Self, ScanError> {
-        if shards.len() <= 1 {
-            return Ok(shards.pop().unwrap_or_default());
-        }
-        let mut merged = Self::default();
-        let largest_shard_rows = shards.iter().map(|shard| shard.rows.len()).max();
-        let mut index_by_key: HashMap<RowKey, usize> =
-            HashMap::with_capacity(largest_shard_rows.unwrap_or(0));
-        for shard in shards {
-            merged.unlisted_events += shard.unlisted_events;
-            merged.last_unlisted_hour = merged.last_unlisted_hour.max(shard.last_unlisted_hour);
-            for row in shard.rows {
-                let next = merged.rows.len();
-                let index = *index_by_key
-                    .entry((row.bucket, row.values.clone()))
-                    .or_insert(next);
-                match merged.rows.get_mut(index) {
-                    Some(known) => known.merge(&row),
-                    None => merged.rows.push(row),
-                }
-                limits.check(merged.rows.len())?;
-            }
-        }
-        Ok(merged)
+impl From<OutOfMemory> for ScanError {
+    fn from(_: OutOfMemory) -> Self {
+        Self::TooManyEvents
     }
 }
 
 impl ScanRow {
-    fn merge(&mut self, other: &Self) {
+    pub(crate) fn add_sums(&mut self, other: &Self) {
         self.cell.merge(&other.cell);
-        self.visitors += other.visitors;
+
         self.bounce_base_visits += other.bounce_base_visits;
         self.engaged_time_visits += other.engaged_time_visits;
-        self.users.merge(&other.users);
+
         self.vitals.merge(&other.vitals);
     }
 }

@@ -14,7 +14,7 @@ use ringtail_analytics::{
 use crate::{
     event_set::EventSet,
     field::{Attribute, Field},
-    people::history_field,
+    history::history_field,
     whole_visits::SegmentRef,
 };
 
@@ -38,7 +38,7 @@ pub(crate) struct VisitRef {
     /// Set by [`Self::find_pages`].
     pub(crate) entry: PageRef,
     exit: PageRef,
-    /// The visit's entry in the dictionary of [`People`](super::People), which holds its history fields.
+    /// The visit's entry in the dictionary of histories.
     pub(crate) history: ValueRef,
 }
 

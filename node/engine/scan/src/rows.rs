@@ -3,12 +3,13 @@
 use std::{mem::take, ops::Range};
 
 use ringtail_analytics::{Cell, Precision, block::IdMap};
-use ringtail_proto::{Text, UnixMillis};
+use ringtail_proto::{Reservation, Text, UnixMillis};
 
 use crate::{
+    distinct::{DistinctIds, IdRange, narrow},
     groups::Groups,
-    measures::{UserCount, VitalSamples},
-    query::ScanRow,
+    measures::VitalSamples,
+    query::{ScanError, ScanRow},
 };
 
 /// The counters that every event updates. A query by page jumps between rows, so they are kept small to stay in the CPU
@@ -18,32 +19,23 @@ struct Counts {
     events: u64,
     pageviews: u64,
     visits: u32,
-    visitors: u32,
     /// The number of the last visit that was counted, or 0 if none.
     visit: u32,
     bucket: u32,
 }
 
-impl Counts {
-    /// Adds events of a visit. `first_visit` is the number of the visitor's first visit.
-    fn add(
-        &mut self,
-        (events, pageviews): (u32, u32),
-        is_first: bool,
-        (visit, first_visit): (u32, u32),
-    ) {
-        self.events += u64::from(events);
-        self.pageviews += u64::from(pageviews);
-        self.visits += u32::from(is_first);
-        self.visitors += u32::from(self.visit < first_visit);
-        self.visit = visit;
-    }
+/// The distinct ids of a row.
+#[derive(Default)]
+pub(crate) struct RowIds {
+    pub(crate) visitors: DistinctIds,
+    pub(crate) users: DistinctIds,
 }
 
 /// The less frequently used fields of a row.
 struct RowDetails {
     group: u32,
     extra: Option<Box<ExtraSums>>,
+    ids: RowIds,
 }
 
 /// The sums that few queries need.
@@ -52,9 +44,6 @@ pub(crate) struct ExtraSums {
     pub(crate) bounce_base_visits: u64,
     pub(crate) engaged_time_visits: u64,
     pub(crate) vitals: VitalSamples,
-    users: UserCount,
-    /// The last visitor that was counted in `users`.
-    linked_visitor: Option<u64>,
 }
 
 impl Default for ExtraSums {
@@ -64,8 +53,6 @@ impl Default for ExtraSums {
             bounce_base_visits: 0,
             engaged_time_visits: 0,
             vitals: VitalSamples::default(),
-            users: UserCount::default(),
-            linked_visitor: None,
         }
     }
 }
@@ -80,31 +67,33 @@ impl ExtraSums {
             bucket: counts.bucket as usize,
             values,
             cell: self.cell,
-            visitors: counts.visitors.into(),
+            // This is the count for a single visit. A scan replaces it with that of the ids.
+            visitors: (counts.visit > 0).into(),
             bounce_base_visits: self.bounce_base_visits,
             engaged_time_visits: self.engaged_time_visits,
-            users: self.users,
+            users: 0,
             vitals: self.vitals,
         }
     }
 }
 
 /// All result rows, by time bucket and group.
-pub(crate) struct RowAccumulator<'a> {
-    buckets: &'a [Range<UnixMillis>],
+pub(crate) struct RowAccumulator {
+    buckets: Vec<Range<UnixMillis>>,
     /// For each bucket, the bucket whose rows it is counted in. If this is empty, each has its own rows.
-    pub(super) merged_into: &'a [u32],
+    pub(super) merged_into: Vec<u32>,
+    pub(crate) lists_visitors: bool,
+    pub(crate) id_range: IdRange,
     /// The bucket of the last event. The next event is nearly always in the same one.
     last_bucket: usize,
     /// Row indexes by bucket and group.
     index_by_key: IdMap<u64, u32>,
     /// For each group, the row in which it was last counted. It is nearly always counted there again.
     latest: Vec<u32>,
-    /// The number of visits begun so far, and the number of the current visitor's first visit.
+    /// The number of visits begun so far.
     visits: u32,
-    first_visit: u32,
-    visitor: Option<u64>,
-    /// The users of the current visit, if users are counted. It has several only on a shared device.
+    visitor: u64,
+    /// The people of the current events, if users are counted. There are several only on a shared device.
     pub(super) users: Vec<u64>,
     /// Whether the current events count as a visit of a visitor.
     is_attended: bool,
@@ -120,17 +109,18 @@ const OUTSIDE: u32 = u32::MAX;
 /// The bucket of the placeholder row.
 const NEVER: u32 = u32::MAX - 1;
 
-impl<'a> RowAccumulator<'a> {
-    pub(crate) fn new(buckets: &'a [Range<UnixMillis>]) -> Self {
+impl RowAccumulator {
+    pub(crate) fn new(buckets: &[Range<UnixMillis>]) -> Self {
         let mut rows = Self {
-            buckets,
-            merged_into: &[],
+            buckets: buckets.to_vec(),
+            merged_into: Vec::new(),
+            lists_visitors: false,
+            id_range: 0..=u64::MAX,
             last_bucket: 0,
             index_by_key: IdMap::default(),
             latest: Vec::new(),
             visits: 0,
-            first_visit: 0,
-            visitor: None,
+            visitor: 0,
             users: Vec::new(),
             is_attended: true,
             counts: Vec::new(),
@@ -163,72 +153,103 @@ impl<'a> RowAccumulator<'a> {
         Some(merged.unwrap_or(self.last_bucket as u32))
     }
 
-    /// Starts a new visit for the following calls to [`Self::count`]. The visits of a visitor must be consecutive.
-    pub(crate) fn begin_visit(&mut self, visitor: u64, is_attended: bool) {
-        self.is_attended = is_attended;
+    /// Starts a new visit for the following calls to [`Self::count`].
+    pub(crate) const fn begin_visit(&mut self, visitor: u64, is_attended: bool) {
+        (self.visitor, self.is_attended) = (visitor, is_attended);
         self.visits += 1;
-        if self.visitor != Some(visitor) {
-            (self.visitor, self.first_visit) = (Some(visitor), self.visits);
-        }
     }
 
     /// Counts events and page views of the current visit.
     #[inline]
-    pub(crate) fn count(&mut self, bucket: Option<u32>, group: u32, counted: (u32, u32)) {
+    pub(crate) fn count(
+        &mut self,
+        bucket: Option<u32>,
+        group: u32,
+        (events, pageviews): (u32, u32),
+    ) {
         if !self.is_attended {
-            return self.count_without_visit(bucket, group, counted);
+            return self.count_without_visit(bucket, group, events);
         }
-        if !self.users.is_empty() {
-            self.count_users(bucket, group);
+        let mut index = self.latest.get(group as usize).copied().unwrap_or_default() as usize;
+        let latest = self.counts.get(index).copied().unwrap_or_default();
+        if latest.bucket != bucket.unwrap_or(OUTSIDE) {
+            index = self.move_group(bucket.unwrap_or(OUTSIDE), group);
         }
-        let bucket = bucket.unwrap_or(OUTSIDE);
-        let latest = self.latest.get(group as usize).copied();
-        let latest = latest.unwrap_or_default() as usize;
-        let (visit, first_visit) = (self.visits, self.first_visit);
-        let mut is_first = true;
-        if let Some(counts) = self.counts.get_mut(latest) {
-            is_first = counts.visit != visit;
-            if counts.bucket == bucket {
-                return counts.add(counted, is_first, (visit, first_visit));
-            }
+        let (Some(counts), Some(row)) = (self.counts.get_mut(index), self.rows.get_mut(index))
+        else {
+            return;
+        };
+        if self.lists_visitors && counts.visit != self.visits {
+            row.ids.visitors.add(self.visitor, &self.id_range);
         }
-        self.count_in_other_row(bucket, group, counted, is_first);
+        for user in &self.users {
+            row.ids.users.add(*user, &self.id_range);
+        }
+        counts.events += u64::from(events);
+        counts.pageviews += u64::from(pageviews);
+        counts.visits += u32::from(latest.visit != self.visits);
+        counts.visit = self.visits;
     }
 
     #[inline(never)]
-    fn count_without_visit(&mut self, bucket: Option<u32>, group: u32, (events, _): (u32, u32)) {
+    fn count_without_visit(&mut self, bucket: Option<u32>, group: u32, events: u32) {
         if let Some(extra) = self.extra(bucket, group) {
             extra.cell.events += u64::from(events);
         }
     }
 
+    /// Makes the row of another bucket the group's latest, and returns its index.
     #[inline(never)]
-    fn count_users(&mut self, bucket: Option<u32>, group: u32) {
-        let (visitor, users) = (self.visitor, take(&mut self.users));
-        if let Some(extra) = self.extra(bucket, group) {
-            extra.users.linked_visitors += u64::from(extra.linked_visitor != visitor);
-            extra.linked_visitor = visitor;
-            extra.users.people.extend(&users);
-        }
-        self.users = users;
-    }
-
-    /// Counts in a row other than the one in which the group was last counted.
-    #[inline(never)]
-    fn count_in_other_row(&mut self, bucket: u32, group: u32, counted: (u32, u32), is_first: bool) {
-        let (visit, first_visit) = (self.visits, self.first_visit);
-        let index = self.row_index(bucket, group);
-        let group = group as usize;
+    fn move_group(&mut self, bucket: u32, group: u32) -> usize {
+        let (index, group) = (self.row_index(bucket, group), group as usize);
         if self.latest.len() <= group {
             self.latest.resize((group + 1).next_power_of_two(), 0);
         }
-        if let (Some(latest), Some(counts)) = (
-            self.latest.get_mut(group),
-            self.counts.get_mut(index as usize),
-        ) {
+        if let Some(latest) = self.latest.get_mut(group) {
             *latest = index;
-            counts.add(counted, is_first, (visit, first_visit));
         }
+        index as usize
+    }
+
+    /// Reserves the memory of the ids and of the samples. If the ids need too much, it narrows their range.
+    pub(crate) fn limit_ids(
+        &mut self,
+        memory: &Reservation,
+        bytes_max: usize,
+    ) -> Result<(), ScanError> {
+        let samples = self
+            .rows
+            .iter()
+            .filter_map(|row| row.extra.as_ref())
+            .flat_map(|extra| &extra.vitals.0);
+        let samples_bytes: usize = samples.map(|it| it.capacity() * size_of::<u32>()).sum();
+        let mut is_compact = false;
+        loop {
+            let bytes: usize = self.lists().map(|ids| ids.memory_bytes()).sum();
+            // Compacted lists must leave room, or every further window would sort them again.
+            if bytes <= bytes_max - usize::from(is_compact) * (bytes_max / 4)
+                && memory.resize(bytes + samples_bytes).is_ok()
+            {
+                return Ok(());
+            }
+            if is_compact {
+                self.id_range = narrow(&self.id_range).ok_or(ScanError::TooManyEvents)?;
+            }
+            self.compact_ids();
+            self.lists().for_each(DistinctIds::shrink_to_fit);
+            is_compact = true;
+        }
+    }
+
+    pub(crate) fn compact_ids(&mut self) {
+        let range = self.id_range.clone();
+        self.lists().for_each(|ids| ids.compact(&range));
+    }
+
+    fn lists(&mut self) -> impl Iterator<Item = &mut DistinctIds> {
+        self.rows
+            .iter_mut()
+            .flat_map(|row| [&mut row.ids.visitors, &mut row.ids.users])
     }
 
     /// Returns the extra sums of a row, or `None` outside the range.
@@ -254,7 +275,11 @@ impl<'a> RowAccumulator<'a> {
         let index = *self.index_by_key.entry(key).or_insert(next);
         if index == next {
             self.hidden_rows += usize::from(bucket >= NEVER);
-            self.rows.push(RowDetails { group, extra: None });
+            self.rows.push(RowDetails {
+                group,
+                extra: None,
+                ids: RowIds::default(),
+            });
             self.counts.push(Counts {
                 bucket,
                 ..Counts::default()
@@ -263,13 +288,16 @@ impl<'a> RowAccumulator<'a> {
         index
     }
 
-    pub(crate) fn finish(self, groups: &Groups) -> impl Iterator<Item = ScanRow> {
+    pub(crate) fn finish(self, groups: &Groups) -> impl Iterator<Item = (ScanRow, RowIds)> {
         let rows = self.rows.into_iter().zip(self.counts);
         let rows = rows.filter(|(_, counts)| counts.bucket < NEVER);
         rows.map(|(row, counts)| {
-            row.extra
-                .unwrap_or_default()
-                .into_row(counts, groups.values(row.group))
+            (
+                row.extra
+                    .unwrap_or_default()
+                    .into_row(counts, groups.values(row.group)),
+                row.ids,
+            )
         })
     }
 

@@ -1,156 +1,196 @@
-//! Loading of the visits that a query needs, from memory and from the stored hours around its range.
+//! The visits of one window, from memory and from the store.
+//!
+//! Nearly all runs end within the hours next to the window. The few longer ones are completed from excerpts, so that
+//! one open browser tab does not make each window hold two further days.
 
-use std::{mem::replace, ops::Range, sync::Arc};
+use std::{
+    ops::{Range, RangeInclusive},
+    sync::Arc,
+};
 
 use ringtail_analytics::{
-    DAY_MS, HOUR_MS, RowError, SiteView, StateError,
-    block::{BlockSegment, HotBlocks, IdMap, VISIT_HOURS_MAX, VisitBlock},
+    DAY_MS, HOUR_MS, NO_VALUE, RowError, StateError,
+    block::{BlockSegment, Excerpt, IdMap, VISIT_HOURS_MAX, VisitBlock},
 };
-use ringtail_proto::{HourStart, RowReader, SiteRow, UnixMillis};
+use ringtail_proto::{Reservation, SiteRow, UnixMillis};
 use smallvec::SmallVec;
 
 use crate::{
-    RevenueConverter,
-    people::People,
-    stored_hours::{BlockLoader, ReadHours, StoredHoursKey},
+    People, RevenueConverter, ScanError, ScanSource,
+    cache::Derived,
+    history::VisitNumbers,
+    refs::ValueRef,
+    source::{DerivedBlocks, memory_bytes},
+    whole_visits::SegmentRef,
+    windows::{WindowPlan, overlaps, run_span},
 };
 
-/// Stored hours of roughly the last day are not joined, because late events and ongoing visits still cause them to be
-/// rewritten.
-const STABLE_AFTER_MS: i64 = 6 * HOUR_MS;
+const VISIT_MS_MAX: i64 = VISIT_HOURS_MAX * HOUR_MS;
 
-/// All visits with an event in a range, including their segments outside the range.
-#[derive(Clone, Debug, Default)]
-pub struct SiteVisits {
-    /// The in-memory blocks come first.
+/// All visits with an event in a window, including their segments outside it.
+pub(crate) struct SiteVisits {
+    /// The hours in memory, then the stored hours, then the excerpts, and last the dictionary of the histories.
     pub(crate) blocks: Vec<Arc<VisitBlock>>,
-    in_memory: usize,
+    /// The indexes of the stored hours.
+    stored: Range<usize>,
+    /// See [`WindowPlan::near`].
+    near: Range<i64>,
+    period: Range<i64>,
+    pub(crate) range: Range<i64>,
     pub(crate) people: Option<Arc<People>>,
     /// If this is set, scans sum revenue in the reporting currency.
-    pub converter: Option<Arc<RevenueConverter>>,
+    pub(crate) converter: Option<Arc<RevenueConverter>>,
     /// By visitor id, the time spans of the in-memory runs that extend into stored hours. The stored rows of these runs
     /// are out of date.
     spans_in_memory: IdMap<u64, SmallVec<[(i64, i64); 1]>>,
-}
-
-/// A share of a scan's work. Each shard has its own visitors, and shards can run concurrently.
-#[derive(Clone, Copy, Debug)]
-pub struct Shard {
-    /// The index of the shard, starting at 0.
-    pub index: usize,
-    /// The total number of shards.
-    pub count: usize,
-}
-
-impl Shard {
-    /// A single shard that covers all the work.
-    pub const WHOLE: Self = Self { index: 0, count: 1 };
-
-    /// Returns all `count` shards.
-    pub fn all(count: usize) -> impl Iterator<Item = Self> {
-        (0..count).map(move |index| Self { index, count })
-    }
-
-    /// Returns this shard's range out of `all` items.
-    pub(crate) const fn range_of(self, all: usize) -> Range<usize> {
-        all * self.index / self.count..all * (self.index + 1) / self.count
-    }
+    pub(crate) histories: VisitNumbers,
+    /// Whether the first source of some person was folded into the remainder.
+    pub(crate) lacks_first_sources: bool,
+    /// The excerpts by day. They hold their own reservations.
+    excerpts: Vec<(i64, Arc<DerivedBlocks>)>,
+    _memory: Reservation,
 }
 
 impl SiteVisits {
-    /// Loads the visits of a range. Returns `None` if they need more than `bytes_max` of memory.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a row cannot be read.
-    pub fn load(
-        view: &SiteView,
-        (from, to): (UnixMillis, UnixMillis),
-        rows: &dyn RowReader,
-        hour_reader: &dyn ReadHours,
-        bytes_max: usize,
-    ) -> Result<Option<Self>, StateError> {
-        let hot_from = view.hot_from();
-        let HotBlocks {
-            blocks,
-            spans_reaching_store,
-        } = view.hot_blocks(from, to);
-        let blocks: Vec<Arc<VisitBlock>> = blocks.into_iter().map(Arc::new).collect();
+    pub(crate) fn load(
+        source: &ScanSource<'_>,
+        plan: WindowPlan,
+        people: Option<&Arc<People>>,
+        converter: Option<&Arc<RevenueConverter>>,
+    ) -> Result<Self, ScanError> {
+        source.check()?;
+        let hot = source
+            .view
+            .hot_blocks(UnixMillis(plan.range.start), UnixMillis(plan.range.end));
+        let mut blocks = Vec::from_iter(hot.blocks.into_iter().map(Arc::new));
+        source.count_read(memory_bytes(&blocks))?;
+        let stored = blocks.len()..blocks.len() + plan.hours.len();
+        blocks.extend(plan.hours);
         let mut visits = Self {
-            in_memory: blocks.len(),
-            spans_in_memory: spans_reaching_store,
-            ..Self::default()
-        };
-        let bytes: usize = blocks.iter().map(|block| block.memory_bytes()).sum();
-        let mut loader = BlockLoader {
-            bytes_left: bytes_max.checked_sub(bytes),
-            rows,
-            hour_reader,
+            _memory: source.reserve(memory_bytes(&blocks))?,
             blocks,
+            stored,
+            near: plan.near,
+            period: plan.period,
+            range: plan.range,
+            people: people.cloned(),
+            converter: converter.cloned(),
+            spans_in_memory: hot.spans_reaching_store,
+            histories: VisitNumbers::default(),
+            lacks_first_sources: false,
+            excerpts: Vec::new(),
         };
-        let zone = view.zone();
-        let (first, end) = (zone.hour_of(from), to.0.min(hot_from.0));
-        let stable_until = hot_from.0.saturating_sub(STABLE_AFTER_MS);
-        let stable_until = stable_until.saturating_sub(stable_until.rem_euclid(DAY_MS));
-        let stable_until = stable_until.min(end).max(first.0);
-        loader.load_joined(StoredHoursKey::new(view, first, HourStart(stable_until)))?;
-        loader.load(stable_until, end)?;
-        // Load neighbouring hours only as far as some visit extends beyond the range.
-        let reach_ms = VISIT_HOURS_MAX * HOUR_MS;
-        let run_spans = || loader.blocks.iter().map(|block| block.run_span);
-        let earliest = run_spans()
-            .map(|run_span| run_span.0)
-            .min()
-            .unwrap_or(first.0);
-        let latest = run_spans().map(|run_span| run_span.1).max().unwrap_or(end);
-        let before = zone.hour_of(UnixMillis(earliest.max(first.0 - reach_ms)));
-        let after = latest.saturating_add(1).min(end.saturating_add(reach_ms));
-        loader.load(before.0, first.0)?;
-        loader.load(end, after.min(hot_from.0))?;
-        visits.blocks = loader.blocks;
-        Ok(loader.bytes_left.map(|_| visits))
-    }
-
-    /// Makes users and history fields available to scans of these visits.
-    pub fn set_people(&mut self, people: Arc<People>) {
-        self.blocks.push(Arc::clone(&people.dictionary));
-        self.people = Some(people);
-    }
-
-    /// Returns the approximate memory usage in bytes.
-    #[must_use]
-    pub fn memory_bytes(&self) -> usize {
-        self.blocks.iter().map(|block| block.memory_bytes()).sum()
-    }
-
-    /// Returns the approximate number of events.
-    #[must_use]
-    pub fn events(&self) -> usize {
-        self.blocks.iter().map(|block| block.events).sum()
-    }
-
-    /// Returns the blocks of a shard. All shards get about the same number of events.
-    pub(crate) fn blocks_of(&self, shard: Shard) -> Range<usize> {
-        let events = shard.range_of(self.events() + 1);
-        let begun_before = |event: usize| {
-            let starts = self
-                .blocks
-                .iter()
-                .scan(0, |sum, block| Some(replace(sum, *sum + block.events)));
-            starts.take_while(|start| *start < event).count()
-        };
-        begun_before(events.start)..begun_before(events.end)
-    }
-
-    /// Returns `false` if a newer version of the segment's run is in memory. The in-memory run has every id of its
-    /// stored segments.
-    pub(crate) fn is_current(&self, block: usize, segment: &BlockSegment) -> bool {
-        if block < self.in_memory || self.spans_in_memory.is_empty() {
-            return true;
+        if plan.excerpt == Excerpt::Sales {
+            visits.add_excerpts(
+                source,
+                Excerpt::Sales,
+                visits.range.start..=visits.range.end - 1,
+            )?;
         }
+        visits.complete_runs(source, plan.excerpt)?;
+        if let Some(history) = people.and_then(|people| people.history.as_ref()) {
+            history.number_visits(&mut visits, source)?;
+        }
+        Ok(visits)
+    }
+
+    /// Adds the excerpts into which the window's stored runs extend.
+    fn complete_runs(
+        &mut self,
+        source: &ScanSource<'_>,
+        excerpt: Excerpt,
+    ) -> Result<(), ScanError> {
+        let Some((first_ms, last_ms)) = run_span(
+            self.blocks.get(self.stored.start..).unwrap_or_default(),
+            &self.range,
+        ) else {
+            return Ok(());
+        };
+        // If a run can skip an hour, the start of each of its visits depends on all earlier ones.
+        let may_skip_hours = source.view.timeout_ms_max() > HOUR_MS;
+        let start_ms = if may_skip_hours {
+            self.period.start
+        } else {
+            self.range.start
+        };
+        let first_ms = first_ms.max(start_ms - VISIT_MS_MAX);
+        let last_ms = last_ms.min(self.range.end.saturating_add(VISIT_MS_MAX));
+        self.add_excerpts(source, excerpt, first_ms..=last_ms.min(self.near.start - 1))?;
+        self.add_excerpts(source, excerpt, first_ms.max(self.near.end)..=last_ms)
+    }
+
+    fn add_excerpts(
+        &mut self,
+        source: &ScanSource<'_>,
+        excerpt: Excerpt,
+        times: RangeInclusive<i64>,
+    ) -> Result<(), ScanError> {
+        let (first_ms, last_ms) = (
+            *times.start(),
+            source.view.hot_from().0.saturating_sub(1).min(*times.end()),
+        );
+        if first_ms > last_ms {
+            return Ok(());
+        }
+        let first_hour = source.view.zone().hour_of(UnixMillis(first_ms));
+        for day in first_hour.0.div_euclid(DAY_MS)..=last_ms.div_euclid(DAY_MS) {
+            if self.excerpts.iter().all(|(known, _)| *known != day) {
+                let found = source.excerpt(excerpt, day)?;
+                source.count_read(found.reserved_bytes())?;
+                self.blocks.extend_from_slice(&found.blocks);
+                self.excerpts.push((day, found));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether a segment's run overlaps the window, and this copy of the segment counts. Memory takes
+    /// precedence over stored hours, and those over excerpts.
+    #[inline]
+    pub(crate) fn is_needed(&self, block: usize, segment: &BlockSegment) -> bool {
+        overlaps(segment.run, &self.range)
+            && (block < self.stored.start
+                || self.near.contains(&segment.hour.0) == (block < self.stored.end)
+                    && !self.is_in_memory(segment))
+    }
+
+    /// Returns whether a newer version of a stored segment's run is in memory. That run has every id of its stored segments.
+    #[inline]
+    fn is_in_memory(&self, segment: &BlockSegment) -> bool {
         let (first, last) = segment.run;
         let spans = self.spans_in_memory.get(&segment.visitor);
-        !spans.is_some_and(|spans| spans.iter().any(|span| span.0 <= first && last <= span.1))
+        spans.is_some_and(|spans| spans.iter().any(|span| span.0 <= first && last <= span.1))
+    }
+
+    /// Returns whether a visit belongs to this window, which is the one in which it enters the period.
+    #[inline]
+    pub(crate) fn owns(&self, segments: &[SegmentRef<'_>]) -> bool {
+        let start_of = |it: &SegmentRef<'_>| it.time_ms(it.segment.first);
+        let entering = segments
+            .iter()
+            .find(|it| it.time_ms(it.segment.last) >= self.period.start);
+        segments
+            .first()
+            .zip(entering)
+            .is_some_and(|(first, entering)| {
+                start_of(first) < self.period.end
+                    && self
+                        .range
+                        .contains(&start_of(entering).clamp(self.period.start, self.period.end - 1))
+            })
+    }
+
+    /// Returns the history of the visit with this segment.
+    #[inline]
+    pub(crate) fn history(&self, segment: &BlockSegment) -> ValueRef {
+        ValueRef {
+            block: self.blocks.len() as u32 - 1,
+            id: self
+                .histories
+                .get(&(segment.visitor, segment.run.0))
+                .copied()
+                .unwrap_or(NO_VALUE),
+        }
     }
 }
 

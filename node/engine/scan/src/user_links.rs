@@ -1,14 +1,18 @@
 //! The users of each visitor id, from the links in the ledger.
 
-use std::{num::NonZeroU64, ops::ControlFlow};
+use std::{
+    num::NonZeroU64,
+    ops::ControlFlow,
+    sync::{Arc, OnceLock},
+};
 
 use ringtail_analytics::{
     FoundVisit, MergedUsers, Sale, SiteView, VisitorHistory,
     block::{BlockSegment, IdMap, Sighting, VisitorLink, key_of},
 };
-use ringtail_proto::{RowReader, is_placeholder_id};
+use ringtail_proto::{MemoryBudget, Reservation, RowReader, is_placeholder_id};
 
-use crate::query::ScanError;
+use crate::{cache::Derived, query::ScanError};
 
 /// The approximate memory that a link takes.
 const LINK_BYTES: usize = 80;
@@ -25,14 +29,19 @@ pub struct UserLinks {
     /// The users with several ids. The other fields name them by their current one.
     pub(crate) merged: MergedUsers,
     visit_timeout_ms: i64,
-    bytes: usize,
+    /// Pairs of a user and a visitor, sorted on first use.
+    visitors: OnceLock<Vec<(u64, u64)>>,
+    memory: Option<Reservation>,
+}
+
+impl Derived for UserLinks {
+    fn reserved_bytes(&self) -> usize {
+        self.memory.as_ref().map_or(0, Reservation::bytes)
+    }
 }
 
 impl UserLinks {
-    /// The memory limit for the links of an export or of an SQL scan. It equals that of the largest reports.
-    pub const BYTES_MAX: usize = 1 << 30;
-
-    /// Loads all links of a site. Returns `None` if they need more than `bytes_max` of memory.
+    /// Loads all links of a site. Returns `None` if they exceed the budget.
     ///
     /// # Errors
     ///
@@ -40,10 +49,11 @@ impl UserLinks {
     pub fn load(
         view: &SiteView,
         rows: &dyn RowReader,
-        bytes_max: usize,
+        budget: &Arc<MemoryBudget>,
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<Option<Self>, ScanError> {
-        let (mut bytes, mut links, mut aliases) = (0, Vec::new(), Vec::new());
+        let (memory, mut fits) = (budget.reservation(), true);
+        let (mut links, mut aliases) = (Vec::new(), Vec::new());
         view.for_each_user(rows, &mut |user, own_links| {
             for link in own_links {
                 match link.as_alias(user) {
@@ -51,8 +61,8 @@ impl UserLinks {
                     None => links.push((*link, user)),
                 }
             }
-            bytes += own_links.len() * LINK_BYTES;
-            if bytes > bytes_max || is_cancelled() {
+            fits = memory.grow(own_links.len() * LINK_BYTES).is_ok();
+            if !fits || is_cancelled() {
                 ControlFlow::Break(())
             } else {
                 ControlFlow::Continue(())
@@ -61,7 +71,7 @@ impl UserLinks {
         if is_cancelled() {
             return Err(ScanError::Cancelled);
         }
-        if bytes > bytes_max {
+        if !fits {
             return Ok(None);
         }
         let merged = MergedUsers::resolve(aliases, view, rows)?;
@@ -75,8 +85,7 @@ impl UserLinks {
         };
         for (visitor, periods) in &mut all.shared {
             let mut sightings = view.sightings(*visitor, rows)?;
-            bytes += size_of_val(sightings.as_slice());
-            if bytes > bytes_max {
+            if memory.grow(size_of_val(sightings.as_slice())).is_err() {
                 return Ok(None);
             }
             for sighting in &mut sightings {
@@ -96,14 +105,32 @@ impl UserLinks {
                 all.sighted_since.insert(*visitor, i64::MIN);
             }
         }
-        all.bytes = bytes;
+        all.memory = Some(memory);
         Ok(Some(all))
     }
 
-    /// Returns the approximate size in memory.
-    #[must_use]
-    pub const fn memory_bytes(&self) -> usize {
-        self.bytes
+    /// Returns the visitors who were seen with a user.
+    pub(crate) fn visitors_of(&self, user: u64) -> impl Iterator<Item = u64> {
+        let pairs = self.visitors.get_or_init(|| {
+            let pairs = self
+                .only_users
+                .keys()
+                .flat_map(|visitor| self.users_of(*visitor).map(|user| (user, *visitor)));
+            let mut pairs = Vec::from_iter(pairs);
+            pairs.sort_unstable();
+            pairs.dedup();
+            pairs
+        });
+        let later = pairs
+            .iter()
+            .skip(pairs.partition_point(|(known, _)| *known < user));
+        later.map_while(move |(known, visitor)| (*known == user).then_some(*visitor))
+    }
+
+    /// Returns the key of a visit's user, or else its visitor.
+    #[inline]
+    pub(crate) fn person(&self, segment: &BlockSegment) -> u64 {
+        self.user(segment).unwrap_or(segment.owner())
     }
 
     fn from_links(links: &[(VisitorLink, u64)]) -> Self {
@@ -190,11 +217,6 @@ impl UserLinks {
             .or_else(|| self.user_at(visitor, visit))
     }
 
-    /// Returns whether a visitor id was seen with any user.
-    pub(crate) fn has_user(&self, visitor: u64) -> bool {
-        self.only_users.contains_key(&visitor)
-    }
-
     /// Returns the key of a visit's user. If a device has several users, it is the one whose time on the device is
     /// nearest to the visit, and the newer one in a tie.
     #[inline]
@@ -237,8 +259,7 @@ impl UserLinks {
     }
 
     /// Returns the keys of the users of a visit on a shared device. A key can occur several times.
-    pub(crate) fn users_during(&self, segment: &BlockSegment) -> impl Iterator<Item = u64> {
-        let (visitor, run) = (segment.visitor, segment.run);
+    pub(crate) fn users_during(&self, visitor: u64, run: (i64, i64)) -> impl Iterator<Item = u64> {
         let first = self
             .is_shared(visitor)
             .then(|| self.user_of_event(visitor, run, run.0));

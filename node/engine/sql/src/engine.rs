@@ -127,10 +127,11 @@ impl SqlEngine {
         let shared = Arc::new_cyclic(|shared| EngineState {
             worker: distributed::worker(shared.clone()),
             scanner: Arc::new(Scanner::new(Arc::clone(&ring))),
+            pools: MemoryPools::new(&ring.memory, options.memory_bytes_max),
             ring,
             options,
             runtime,
-            pools: MemoryPools::new(options.memory_bytes_max),
+
             states: OnceLock::new(),
             cancels: Arc::default(),
         });

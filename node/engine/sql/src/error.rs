@@ -131,7 +131,7 @@ impl From<DataFusionError> for SqlError {
             DataFusionError::SQL(..) => SqlErrorKind::Syntax,
             DataFusionError::ResourcesExhausted(_) => {
                 return SqlErrorKind::Memory.error(
-                    "the statement exceeded the memory limit for its key (half of sql_memory_bytes_max); \
+                    "the statement exceeded the memory limit for its key (half of sql_memory_bytes_max) or for all queries (a part of memory_bytes_max); \
                      filter by site, narrow the time range or add a LIMIT",
                 );
             }

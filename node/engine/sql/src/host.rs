@@ -8,7 +8,7 @@ use ringtail_archive::Archive;
 use ringtail_metadata::{MetadataView, Site};
 use ringtail_partition::Partitions;
 use ringtail_peers::{PeerState, Peers};
-use ringtail_proto::{GroupId, LogIndex, NodeId, SiteId};
+use ringtail_proto::{GroupId, LogIndex, MemoryBudget, NodeId, SiteId};
 
 use crate::SqlError;
 
@@ -75,6 +75,8 @@ pub struct RingAccess {
     pub partitions: Arc<Partitions>,
     /// The connections to other nodes.
     pub peers: Peers,
+    /// The memory that statements share with reports.
+    pub memory: Arc<MemoryBudget>,
 }
 
 impl RingAccess {

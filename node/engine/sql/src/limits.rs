@@ -9,10 +9,7 @@ pub(crate) mod window;
 use std::{
     collections::HashMap,
     fmt,
-    sync::{
-        Arc, Weak,
-        atomic::{AtomicUsize, Ordering::Relaxed},
-    },
+    sync::{Arc, Weak},
 };
 
 use datafusion::{
@@ -24,12 +21,14 @@ use datafusion::{
     },
 };
 use parking_lot::Mutex;
+use ringtail_proto::MemoryBudget;
 
 use crate::{SqlCaller, error::Result};
 
 /// The memory pools of the node and of all active tenants.
 pub(crate) struct MemoryPools {
     node: Arc<MemoryBudget>,
+    tenant_bytes_max: usize,
     tenants: Mutex<HashMap<u64, Weak<TenantPool>>>,
 }
 
@@ -46,9 +45,12 @@ pub(crate) struct StatementPermit {
 }
 
 impl MemoryPools {
-    pub(crate) fn new(bytes_max: usize) -> Self {
+    /// Creates the pools, which together take at most `bytes_max` of the memory for queries.
+    pub(crate) fn new(queries: &Arc<MemoryBudget>, bytes_max: usize) -> Self {
         Self {
-            node: MemoryBudget::new(bytes_max, None),
+            node: queries.child(bytes_max),
+            // Reports must be able to run beside the statements of one tenant.
+            tenant_bytes_max: (bytes_max / 2).min(queries.bytes_max() / 4 * 3),
             tenants: Mutex::default(),
         }
     }
@@ -60,7 +62,7 @@ impl MemoryPools {
         }
         tenants.retain(|_, pool| pool.strong_count() > 0);
         let pool = Arc::new(TenantPool {
-            memory: MemoryBudget::new(self.node.bytes_max / 2, Some(Arc::clone(&self.node))),
+            memory: self.node.child(self.tenant_bytes_max),
         });
         tenants.insert(tenant, Arc::downgrade(&pool));
         pool
@@ -99,46 +101,13 @@ impl Drop for StatementPermit {
     }
 }
 
-/// A memory budget. Usage also counts against the parent budget, if any.
-struct MemoryBudget {
-    bytes_max: usize,
-    used: AtomicUsize,
-    parent: Option<Arc<Self>>,
-}
-
-impl MemoryBudget {
-    fn new(bytes_max: usize, parent: Option<Arc<Self>>) -> Arc<Self> {
-        Arc::new(Self {
-            bytes_max,
-            used: AtomicUsize::new(0),
-            parent,
-        })
-    }
-
-    /// Reserves the bytes unconditionally. Returns false if that exceeds a limit.
-    fn reserve(&self, bytes: usize) -> bool {
-        let fits = self.used.fetch_add(bytes, Relaxed).saturating_add(bytes) <= self.bytes_max;
-        self.parent
-            .as_ref()
-            .is_none_or(|parent| parent.reserve(bytes))
-            && fits
-    }
-
-    fn release(&self, bytes: usize) {
-        self.used.fetch_sub(bytes, Relaxed);
-        if let Some(parent) = &self.parent {
-            parent.release(bytes);
-        }
-    }
-}
-
 impl MemoryPool for TenantPool {
     fn name(&self) -> &str {
         "tenant"
     }
 
     fn grow(&self, _: &MemoryReservation, bytes: usize) {
-        self.memory.reserve(bytes);
+        self.memory.add(bytes);
     }
 
     fn shrink(&self, _: &MemoryReservation, bytes: usize) {
@@ -146,25 +115,24 @@ impl MemoryPool for TenantPool {
     }
 
     fn try_grow(&self, _: &MemoryReservation, bytes: usize) -> EngineResult<()> {
-        if self.memory.reserve(bytes) {
+        if self.memory.try_add(bytes) {
             return Ok(());
         }
-        self.memory.release(bytes);
         resources_err!("{self}")
     }
 
     fn reserved(&self) -> usize {
-        self.memory.used.load(Relaxed)
+        self.memory.used()
     }
 
     fn memory_limit(&self) -> MemoryLimit {
-        MemoryLimit::Finite(self.memory.bytes_max)
+        MemoryLimit::Finite(self.memory.bytes_max())
     }
 }
 
 impl fmt::Display for TenantPool {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (used, limit) = (self.reserved(), self.memory.bytes_max);
+        let (used, limit) = (self.reserved(), self.memory.bytes_max());
         write!(
             formatter,
             "{used} of the {limit} bytes of this key or its site are in use"
@@ -186,7 +154,7 @@ mod tests {
 
     #[test]
     fn tenant_is_limited_to_half_of_the_node_memory() {
-        let pools = MemoryPools::new(100);
+        let pools = MemoryPools::new(&MemoryBudget::new(1_000), 100);
         let [first, same, second, third] = [1, 1, 2, 3].map(|tenant| {
             let pool: Arc<dyn MemoryPool> = pools.for_tenant(tenant);
             MemoryConsumer::new("test").register(&pool)

@@ -283,7 +283,8 @@ impl<'w> StepContext<'w, '_> {
             id = keyless_event_id(id);
         } else if !hit.is_trusted && hit.extras.is_some() && hit.role() == EventRole::Order {
             id.0 = !id.0;
-        } else if is_guessable(id) {
+        }
+        if is_guessable(id) && (hit.is_trusted || !needs_key) {
             self.builder.flags.0 |= if hit.is_trusted {
                 EventFlags::KEYED_ID
             } else {

@@ -85,7 +85,7 @@ pub struct AnalysisMetadata {
     /// The time zone of the site.
     pub timezone: String,
     /// The time before which retention has deleted visits. People who stayed away for the whole retention
-    /// count as new. Attribution knows only the campaigns of the visits before this time.
+    /// count as new. Of the earlier visits, attribution knows only the campaigns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub expired_before: Option<String>,

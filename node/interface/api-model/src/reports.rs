@@ -362,7 +362,8 @@ pub struct StatsMetadata {
     pub session: String,
     /// Late events that are accepted but not yet included.
     pub pending_late: u64,
-    /// False if a number is an estimate, `unlisted_events` is present, or expired visits could have changed a number.
+    /// False if a number is an estimate, `unlisted_events` is present, a limit on values applies, or expired visits could have changed a
+    /// number.
     pub is_exact: bool,
     /// Events that filters and combined dimensions did not see, because only the first 1,000 events of a visit in
     /// one hour are listed.
@@ -398,7 +399,8 @@ pub struct StatsMetadata {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub total_rows: Option<usize>,
-    /// Present if values beyond the 1,000 stored for a dimension were summed into one row.
+    /// Present if values beyond the 1,000 stored for a dimension were summed into one row. Each other row can then lack
+    /// some of its events, but no more than that row has.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub remainder: Option<StatsRemainder>,

@@ -63,6 +63,7 @@ pub(super) fn encode_rules(
     rules.uses_event_lists = metadata_view.has_feature(Feature::EventLists);
     rules.uses_order_records = metadata_view.has_feature(Feature::OrderRecords);
     rules.uses_keyed_orders = metadata_view.has_feature(Feature::KeyedOrders);
+    rules.keeps_many_values = metadata_view.has_feature(Feature::ManyValues);
     rules.encode().map_err(ApiError::invalid)
 }
 
@@ -125,6 +126,7 @@ fn upgraded_rules(serving: &[u8], metadata_view: &MetadataView) -> Result<Vec<u8
     rules.uses_event_lists = true;
     rules.uses_order_records = metadata_view.has_feature(Feature::OrderRecords);
     rules.uses_keyed_orders = metadata_view.has_feature(Feature::KeyedOrders);
+    rules.keeps_many_values = metadata_view.has_feature(Feature::ManyValues);
     rules.encode()
 }
 

@@ -11,6 +11,7 @@ use ringtail_analytics::{
 use ringtail_history::HistoryError;
 use ringtail_metadata::MetadataView;
 use ringtail_partition::{PartitionError, Partitions, SiteMachineError, ViewAt};
+use ringtail_proto::MemoryBudget;
 use ringtail_proto::{EventRole, HourStart, SiteId, UnixMillis, VisitorId, wire::v1};
 use ringtail_scan::{ScanError, UserLinks};
 use tokio::task::spawn_blocking;
@@ -23,6 +24,8 @@ use crate::decimal::format_decimal;
 
 /// The number of visit segments that are kept between batches, at about 130 bytes each.
 const CACHED_SEGMENTS_MAX: usize = 256 << 10;
+/// The memory limit for the links of an export. A slow reader holds them for long, so they are outside the budget of queries.
+const LINKS_BYTES_MAX: usize = 1 << 30;
 
 /// Looks up the events of one export in their site's state.
 pub(super) struct EventCounter {
@@ -68,7 +71,12 @@ impl EventCounter {
                 Some(loaded) => loaded,
                 None => {
                     let ViewAt { view, reader, .. } = &snapshot;
-                    let loaded = UserLinks::load(view, reader, UserLinks::BYTES_MAX, &|| false)?;
+                    let loaded = UserLinks::load(
+                        view,
+                        reader,
+                        &MemoryBudget::new(LINKS_BYTES_MAX),
+                        &|| false,
+                    )?;
                     links.get_or_init(|| loaded)
                 }
             };

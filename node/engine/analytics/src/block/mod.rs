@@ -3,12 +3,14 @@
 //! A block hides where its visits come from: the hot state, or a stored row of any version. This module also exports
 //! the types that describe a block's events. Nothing in it changes a site's state.
 
+mod excerpt;
 mod hot_blocks;
 mod joined;
 mod unlisted;
 mod visit_block;
 mod writer;
 
+pub use excerpt::{Excerpt, ExcerptWriter};
 pub use hot_blocks::HotBlocks;
 pub use unlisted::UnlistedEvents;
 pub use visit_block::{

@@ -19,7 +19,7 @@ use crate::{
         event_columns::{EventColumn, kind_code},
         hour_columns::{SHORT_DICTIONARY, read_provenances, read_sums},
         hour_layout::{HourHeader, HourSection, SegmentColumns},
-        packed_values::PackedValues,
+        packed_values::{DETAILS_BYTES, PackedValues},
         sections::Sections,
         stored_hour::{StoredHour, is_by_column, split_minutes_and_visits},
     },
@@ -229,6 +229,11 @@ impl VisitBlock {
                 slot.get_or_init(|| BlockValues::FromRow(values));
             }
         }
+        if let Some(BlockValues::FromRow(values)) =
+            self.values().filter(|_| needed.has(EventColumn::Details))
+        {
+            values.all_details().map_err(Clone::clone)?;
+        }
         for (column, slot) in EventColumn::ALL.into_iter().zip(&self.columns) {
             let is_needed = column == EventColumn::Kind || needed.has(column);
             if is_needed && slot.get().is_none() {
@@ -260,10 +265,13 @@ impl VisitBlock {
     pub fn memory_bytes(&self) -> usize {
         let segments = self.segment_count() * size_of::<BlockSegment>();
         match &self.stored {
-            Some((sections, _)) => {
+            Some((sections, header)) => {
                 // Kinds, details, engaged times and scroll depths can take almost no space in the row, but take a byte
                 // per event here. Another byte covers the lists of distinct values.
-                segments + sections.memory_bytes() + 5 * self.events
+                segments
+                    + sections.memory_bytes()
+                    + 5 * self.events
+                    + header.details_max(sections) * DETAILS_BYTES
             }
             None => {
                 let columns = self.columns.iter().filter_map(OnceLock::get);
@@ -280,7 +288,7 @@ impl VisitBlock {
         }
     }
 
-    /// Returns whether the block joins several hours. If so, all segments of a visitor are adjacent.
+    /// Returns whether the block joins several hours.
     #[inline]
     pub const fn is_joined(&self) -> bool {
         self.last_hour.is_some()

@@ -244,7 +244,7 @@ const fn start_time(hour: HourStart) -> UnixMillis {
     UnixMillis(hour.0)
 }
 
-pub(super) fn day_of(zone: &Zone, hour: HourStart) -> Span {
+pub(crate) fn day_of(zone: &Zone, hour: HourStart) -> Span {
     let start = zone.day_of(start_time(hour));
     // A day and a half after the start is in the next day, whether this day has 23 or 25 hours.
     let end = zone.day_of(UnixMillis(start.0.saturating_add(DAY_MS + DAY_MS / 2)));

@@ -127,8 +127,12 @@ impl EventColumn {
         )
     }
 
+    pub(super) const fn section(self) -> usize {
+        HourSection::RareFields as usize + 1 + self as usize
+    }
+
     fn unpack(self, sections: &Sections, header: &HourHeader) -> Result<Bytes, RowError> {
-        let bytes = sections.unpack(HourSection::RareFields as usize + 1 + self as usize)?;
+        let bytes = sections.unpack(self.section())?;
         expand(bytes, header.events as usize)
     }
 

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use super::{
     columns::{ColumnReader, decode_id},
     error::{RowError, damaged},
+    event_columns::EventColumn,
     sections::Sections,
 };
 use crate::ValueId;
@@ -73,6 +74,13 @@ impl HourHeader {
                 "the header counts more values than the dictionary can hold",
             ))
         }
+    }
+
+    /// Returns an upper bound on the number of distinct details. Each takes at least a byte of their column.
+    pub(crate) fn details_max(&self, sections: &Sections) -> usize {
+        sections
+            .plain_len(EventColumn::Details.section())
+            .min(self.values_end as usize)
     }
 
     /// Validates [`encode_id`](super::columns::encode_id) numbers and converts them back to value ids.

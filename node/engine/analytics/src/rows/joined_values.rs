@@ -2,6 +2,7 @@
 
 use std::hash::Hash;
 
+use bytes::Bytes;
 use hashbrown::HashMap;
 use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
 
@@ -12,7 +13,10 @@ use super::{
     stored_values::{IdTranslation, look_up},
     texts::TextTable,
 };
-use crate::{ValueId, visit::details::Details};
+use crate::{
+    NO_VALUE, REMAINDER, ValueId,
+    visit::{details::Details, hit_sum::HitKind, remap::Remap},
+};
 
 /// The distinct values of several hours.
 #[derive(Default)]
@@ -74,8 +78,8 @@ impl JoinedValues {
             .map(|row| row.map(|text| look_up(texts, text)));
         let acquisitions = acquisitions.map(|row| self.acquisitions.intern(row));
         translation.acquisitions = acquisitions.collect();
-        let mut details = Vec::with_capacity(hour.details.len());
-        for row in &hour.details {
+        let mut details = Vec::new();
+        for row in hour.all_details().unwrap_or_default() {
             details.push(self.details.intern(row.remapped(&mut translation)));
         }
         translation.details = details;
@@ -90,7 +94,8 @@ impl JoinedValues {
             clients: self.clients.all,
             geos: self.geos.all,
             acquisitions: self.acquisitions.all,
-            details: self.details.all,
+            encoded_details: Bytes::new(),
+            details: Ok(self.details.all).into(),
         }
     }
 }
@@ -106,5 +111,59 @@ impl IdTranslation {
             _ => &self.texts,
         };
         encode_id(look_up(to, decode_id(number))) as u32
+    }
+}
+
+/// Copies single values of an hour into a shared dictionary.
+pub(crate) struct ValueCopier<'a> {
+    pub(crate) from: &'a PackedValues,
+    pub(crate) to: &'a mut JoinedValues,
+}
+
+impl ValueCopier<'_> {
+    /// Copies the value that a stored number of a column refers to, if any, and returns its new number.
+    pub(crate) fn number(&mut self, column: EventColumn, number: u32) -> u32 {
+        match column {
+            EventColumn::Details => encode_id(self.details(decode_id(number))) as u32,
+            _ if column.holds_value_ids() => encode_id(self.string(decode_id(number))) as u32,
+            _ => number,
+        }
+    }
+
+    fn string(&mut self, id: ValueId) -> ValueId {
+        match id {
+            NO_VALUE | REMAINDER => id,
+            id => self.to.texts.intern(self.from.text(id)),
+        }
+    }
+
+    fn strings<const N: usize>(&mut self, table: &[[u32; N]], id: ValueId) -> Option<[u32; N]> {
+        Some(table.get(id as usize)?.map(|id| self.string(id)))
+    }
+}
+
+impl Remap for ValueCopier<'_> {
+    fn text(&mut self, _: HitKind, value: ValueId) -> ValueId {
+        self.string(value)
+    }
+
+    fn client(&mut self, value: ValueId) -> ValueId {
+        self.strings(&self.from.clients, value)
+            .map_or(value, |row| self.to.clients.intern(row))
+    }
+
+    fn geo(&mut self, value: ValueId) -> ValueId {
+        self.strings(&self.from.geos, value)
+            .map_or(value, |row| self.to.geos.intern(row))
+    }
+
+    fn acquisition(&mut self, value: ValueId) -> ValueId {
+        self.strings(&self.from.acquisitions, value)
+            .map_or(value, |row| self.to.acquisitions.intern(row))
+    }
+
+    fn details(&mut self, value: ValueId) -> ValueId {
+        let details = self.from.details(value).map(|it| it.remapped(self));
+        details.map_or(value, |details| self.to.details.intern(details))
     }
 }

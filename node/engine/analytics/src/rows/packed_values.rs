@@ -1,6 +1,6 @@
 //! The dictionary of an hour's rows. All strings are concatenated, so a query copies only those that it returns.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, sync::OnceLock};
 
 use bytes::Bytes;
 use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
@@ -15,22 +15,24 @@ use super::{
 };
 use crate::{Dimension, ValueId, cell::with_version, visit::details::Details};
 
+/// The first part of a dictionary. It is followed by a list of [`StoredDetails`], which have the same encoding as
+/// [`Details`], and by the [`RemainderCounts`].
 #[derive(Serialize, Deserialize)]
-struct PackedDictionary<'a, D> {
+struct PackedDictionary<'a> {
     /// The length of each string.
     lens: Vec<u32>,
     text: &'a str,
     clients: Vec<[u32; ClientInfo::LEN]>,
     geos: Vec<[u32; Geo::LEN]>,
     acquisitions: Vec<[u32; Acquisition::LEN]>,
-    /// [`StoredDetails`] or [`Details`], which have the same encoding.
-    details: Vec<D>,
-    remainder_counts: RemainderCounts,
 }
 
 /// Below this many bytes of event strings, decompression is fast enough that a second dictionary is not worth its
 /// space.
 const EVENT_TEXT_BYTES_MIN: usize = 8 << 10;
+
+/// The approximate memory of decoded details with a title, an item and a few properties.
+pub(crate) const DETAILS_BYTES: usize = size_of::<Details>() + 64;
 
 /// An encoded dictionary.
 pub(crate) struct DictionaryBytes {
@@ -56,15 +58,14 @@ pub(crate) fn pack_values(
         dictionary.details.len(),
     ];
     let pack = |texts: &[&str]| {
-        pack_plain(&PackedDictionary {
+        let packed = PackedDictionary {
             lens: texts.iter().map(|text| text.len() as u32).collect(),
             text: &texts.concat(),
             clients: values.clients.clone(),
             geos: values.geos.clone(),
             acquisitions: values.acquisitions.clone(),
-            details: dictionary.details.iter().collect(),
-            remainder_counts: remainder_counts.clone(),
-        })
+        };
+        pack_plain(&(packed, &dictionary.details, remainder_counts))
     };
     let texts: Vec<&str> = values.texts.iter().map(String::as_str).collect();
     let whole = pack(&texts);
@@ -101,7 +102,7 @@ fn attribute_texts(dictionary: &StoredDictionary) -> Vec<&str> {
 
 /// Decodes a dictionary into the owned form that merging needs.
 pub(crate) fn unpack_values(bytes: &[u8]) -> Result<(StoredDictionary, RemainderCounts), RowError> {
-    let packed: PackedDictionary<'_, StoredDetails> =
+    let (packed, details, remainder_counts): (PackedDictionary<'_>, Vec<StoredDetails>, _) =
         postcard::from_bytes(bytes).map_err(damaged)?;
     let mut rest = packed.text;
     let mut texts = Vec::with_capacity(packed.lens.len());
@@ -119,9 +120,9 @@ pub(crate) fn unpack_values(bytes: &[u8]) -> Result<(StoredDictionary, Remainder
             geos: packed.geos,
             acquisitions: packed.acquisitions,
         },
-        details: packed.details,
+        details,
     };
-    Ok((dictionary, packed.remainder_counts))
+    Ok((dictionary, remainder_counts))
 }
 
 /// A dictionary that is read in place from the row's bytes.
@@ -133,12 +134,15 @@ pub struct PackedValues {
     pub(super) clients: Vec<[u32; ClientInfo::LEN]>,
     pub(super) geos: Vec<[u32; Geo::LEN]>,
     pub(super) acquisitions: Vec<[u32; Acquisition::LEN]>,
-    pub(super) details: Vec<Details>,
+    /// The details take most of the time and memory of decoding, and many queries do not need them.
+    pub(super) encoded_details: Bytes,
+    pub(super) details: OnceLock<Result<Vec<Details>, RowError>>,
 }
 
 impl PackedValues {
     pub(crate) fn read(bytes: &Bytes) -> Result<Self, RowError> {
-        let packed: PackedDictionary<'_, Details> = postcard::from_bytes(bytes).map_err(damaged)?;
+        let (packed, rest): (PackedDictionary<'_>, _) =
+            postcard::take_from_bytes(bytes).map_err(damaged)?;
         let mut end = 0_u32;
         let ends = packed.lens.into_iter().map(|len| {
             end = end.saturating_add(len);
@@ -150,7 +154,8 @@ impl PackedValues {
             clients: packed.clients,
             geos: packed.geos,
             acquisitions: packed.acquisitions,
-            details: packed.details,
+            encoded_details: bytes.slice_ref(rest),
+            details: OnceLock::new(),
         })
     }
 
@@ -161,7 +166,15 @@ impl PackedValues {
 
     #[inline]
     pub(crate) fn details(&self, id: ValueId) -> Option<&Details> {
-        self.details.get(id as usize)
+        self.all_details().ok()?.get(id as usize)
+    }
+
+    /// Returns the details, which are decoded on first use.
+    #[inline]
+    pub(crate) fn all_details(&self) -> Result<&[Details], &RowError> {
+        self.details
+            .get_or_init(|| postcard::from_bytes(&self.encoded_details).map_err(damaged))
+            .as_deref()
     }
 
     /// Returns the approximate memory usage in bytes.
@@ -171,7 +184,7 @@ impl PackedValues {
             + size_of_val(self.clients.as_slice())
             + size_of_val(self.geos.as_slice())
             + size_of_val(self.acquisitions.as_slice())
-            + size_of_val(self.details.as_slice())
+            + self.all_details().map_or(0, <[_]>::len) * DETAILS_BYTES
     }
 
     /// Returns the text that reports show for a value.

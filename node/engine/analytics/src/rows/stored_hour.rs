@@ -21,6 +21,7 @@ use super::{
     packed_values::{pack_values, unpack_values},
     sections::{Sections, pack_sections},
     stored_row::StoredRow,
+    stored_values::StoredDictionary,
     stored_values::{StoredValues, ValuesWriter},
     version_1::RowV1,
 };
@@ -235,6 +236,17 @@ pub fn has_unlisted_events(row: &[u8]) -> Result<bool, RowError> {
         .filter(|row| row.segment.list.is_unlisted());
     let mut sums = unlisted.filter_map(|row| row.segment.sums.as_ref());
     Ok(sums.any(|segment| segment.sums.events > 0))
+}
+
+/// Decodes only the dictionary of a row. Returns `None` if the row does not store its visits by column.
+pub(crate) fn stored_dictionary(
+    row: &Bytes,
+) -> Result<Option<(StoredDictionary, RemainderCounts)>, RowError> {
+    if !is_by_column(row) {
+        return Ok(None);
+    }
+    let sections = Sections::read(&row.slice_ref(split_minutes_and_visits(row)?.1))?;
+    unpack_values(&sections.unpack(HourSection::Dictionary as usize)?).map(Some)
 }
 
 /// Returns whether the row stores its visits by column.

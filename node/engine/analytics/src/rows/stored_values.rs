@@ -27,11 +27,11 @@ pub(crate) struct StoredValues {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoredDictionary {
     pub(crate) values: StoredValues,
-    pub(super) details: Vec<StoredDetails>,
+    pub(crate) details: Vec<StoredDetails>,
 }
 
 /// The kind, key and value of each detail, and the revenue.
-pub(super) type StoredDetails = (Vec<(u8, ValueId, ValueId)>, Option<Money>);
+pub(crate) type StoredDetails = (Vec<(u8, ValueId, ValueId)>, Option<Money>);
 
 /// Collects the values that a set of rows uses, and then translates their ids to stored ids.
 pub(crate) struct ValuesWriter<'a> {

@@ -29,6 +29,18 @@ impl TextTable {
         text_at(&self.all, &self.ends, number)
     }
 
+    /// Returns the total length of the strings.
+    #[must_use]
+    pub const fn bytes(&self) -> usize {
+        self.all.len()
+    }
+
+    /// Returns the mean length of the strings.
+    #[must_use]
+    pub fn mean_len(&self) -> usize {
+        self.all.len() / self.ends.len().max(1)
+    }
+
     /// Returns the number of a string, adding the string if it is new.
     pub fn intern(&mut self, needle: &str) -> u32 {
         let hash = self.hasher.hash_one(needle);

@@ -11,6 +11,9 @@ const FIXED_ZONE_VERSION: u8 = 3;
 const ORDER_RECORDS_VERSION: u8 = 4;
 /// The version of a rule set of level 10, which has the layout of the previous one.
 const KEYED_ORDERS_VERSION: u8 = 5;
+/// The version of a rule set of level 11. It ends with whether the rules of levels 9 and 10 apply, because a backfill
+/// must not change a site's definitions.
+const MANY_VALUES_VERSION: u8 = 6;
 
 /// The trailer: whether sales keep the source of the previous visit, and [`RuleSet::uses_event_lists`].
 type Trailer = (Option<bool>, bool);
@@ -26,6 +29,16 @@ impl RuleSet {
         self.check()?;
         let trailer: Trailer = (self.settings.keeps_source, self.uses_event_lists);
         let bytes = match trailer {
+            trailer if self.keeps_many_values => postcard::to_extend(
+                &(
+                    self,
+                    trailer,
+                    self.settings.is_zone_fixed,
+                    self.uses_order_records,
+                    self.uses_keyed_orders,
+                ),
+                vec![MANY_VALUES_VERSION],
+            ),
             trailer if self.uses_order_records => postcard::to_extend(
                 &(self, trailer, self.settings.is_zone_fixed),
                 vec![if self.uses_keyed_orders {
@@ -69,7 +82,7 @@ impl RuleSet {
             None => Err(RuleSetError::Malformed {
                 message: "it is empty".to_owned(),
             }),
-            Some((version @ &(VERSION..=KEYED_ORDERS_VERSION), body)) => {
+            Some((version @ &(VERSION..=MANY_VALUES_VERSION), body)) => {
                 let (mut rules, mut rest): (Self, _) =
                     postcard::take_from_bytes(body).map_err(malformed)?;
                 rules.settings.is_zone_fixed = *version == FIXED_ZONE_VERSION;
@@ -85,6 +98,11 @@ impl RuleSet {
                     (rules.settings.is_zone_fixed, rest) =
                         postcard::take_from_bytes(rest).map_err(malformed)?;
                 }
+                if *version == MANY_VALUES_VERSION {
+                    rules.keeps_many_values = true;
+                    ((rules.uses_order_records, rules.uses_keyed_orders), rest) =
+                        postcard::take_from_bytes(rest).map_err(malformed)?;
+                }
                 if rest.is_empty() {
                     Ok(rules)
                 } else {
@@ -98,7 +116,7 @@ impl RuleSet {
             }),
             Some((found, _)) => Err(RuleSetError::Newer {
                 found: *found,
-                known: KEYED_ORDERS_VERSION,
+                known: MANY_VALUES_VERSION,
             }),
         }
     }

@@ -95,7 +95,7 @@ impl CompiledRules {
                 EventFlags::EVENT_LISTS
             } else {
                 0
-            },
+            } | (u32::from(rules.keeps_many_values) * EventFlags::MANY_VALUES),
         })
     }
 

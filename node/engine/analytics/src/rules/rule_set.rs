@@ -37,6 +37,9 @@ pub struct RuleSet {
     /// Whether those events are also counted as with [`EventFlags::KEYED_ORDERS`]. It is encoded in the version byte.
     #[serde(skip)]
     pub uses_keyed_orders: bool,
+    /// Whether all events are counted as with [`EventFlags::MANY_VALUES`]. It is encoded in the version byte.
+    #[serde(skip)]
+    pub keeps_many_values: bool,
 }
 
 /// Rules that detect bots by the raw user agent, of which at most 512 bytes are stored.

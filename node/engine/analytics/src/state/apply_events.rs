@@ -10,12 +10,14 @@ use ringtail_proto::{
 
 use super::{
     batch_tables::BatchTables,
+    duplicates::keyed_marker,
     error::StateError,
     event_fields::EventFields,
     imports::MarkVerdict,
     orders::{CopyChange, LedgerEffect},
     resolve::{BatchPositions, decide_time, effective_time, resolve},
     site_state::{LATE_EVENTS_HARD_MAX, SiteState},
+    value_caps::ValueLimit,
 };
 use crate::{RewrittenEvents, Summary};
 
@@ -140,7 +142,10 @@ impl SiteState {
         let has_own_time = EventFlags(event.flags).has_own_time() && event.time_ms != 0;
         let is_closed = time_ms < self.expiry.applied.closed_before.0;
         let own_time_ms = (has_own_time && !is_closed).then_some(event.time_ms);
-        let is_known = !is_import && self.knows_id(id, own_time_ms, rows)?;
+        // An id that was first used without a key can expire before the marker of its use with one.
+        let is_known = !is_import
+            && (self.knows_id(id, own_time_ms, rows)?
+                || flags.has_keyed_id() && self.knows_id(keyed_marker(id), own_time_ms, rows)?);
         let validate = || EventFields::validate(event, id, flags, tables, time_ms);
         if is_known {
             let is_new = |fields| self.is_new_despite_id(&fields, own_time_ms, rows);
@@ -167,6 +172,13 @@ impl SiteState {
         } else {
             // Older events depend on the property keys of their time, so they cannot be replayed from a journal.
             self.load_hot_state(rows)?;
+        }
+        if flags.keeps_many_values() && self.value_limit == ValueLimit::Low {
+            // Other replicas have counted the journaled events under the low limit.
+            self.load_hot_state(rows)?;
+            self.value_limit = self
+                .first_hour
+                .map_or(ValueLimit::High, |_| ValueLimit::Raised);
         }
         self.may_use_journal |= EventFlags(event.flags).uses_extras();
         let Some(fields) = validate() else {

@@ -177,7 +177,7 @@ impl SiteState {
             stored.minutes.merge(&sums.minutes);
             stored.remainder_counts.merge(&sums.remainder_counts);
         }
-        stored.cap_values();
+        stored.cap_values(self.value_limit);
         stored
     }
 
@@ -269,6 +269,7 @@ impl SiteState {
             expiry: self.expiry.stored,
             erasures: (*self.erasures).clone(),
             journal: self.journal.clone(),
+            value_limit: self.value_limit,
             trailer: SiteRowTrailer {
                 keeps_source: self.ever_kept_source.then_some(self.settings.keeps_source),
                 runs,

@@ -106,7 +106,7 @@ impl SiteState {
             return;
         }
         sums.caps.record_event(event, self.interner.values());
-        if sums.caps.tables_over_cap().next().is_some() {
+        if sums.caps.tables_over_cap(self.value_limit).next().is_some() {
             self.fold_rarest_values(hour);
         }
     }

@@ -80,6 +80,7 @@ impl SiteState {
             state.restore_hot_state(SiteRow::Site, &mut body, rows)?
         }
         state.index = body.index;
+        state.value_limit = body.value_limit;
         state.ledger = Arc::new(Ledger::stored_at(body.index));
         state.rewrite_log = RewriteLog::since(body.index);
         state.leader_time = body.leader_time;

@@ -3,6 +3,7 @@
 mod apply_command;
 mod apply_events;
 mod batch_tables;
+mod capped_hours;
 mod checkpoint;
 mod duplicates;
 mod erasure;
@@ -38,6 +39,7 @@ mod value_overflow;
 mod view;
 
 pub(crate) use batch_tables::BatchTables;
+pub use capped_hours::has_capped_hours;
 pub use erasure::{
     ErasedEventSearch, ErasurePlan, ErasurePlanner, HistoryItem, PlanError, SiteErasures,
 };

@@ -22,10 +22,16 @@ impl RewriteLog {
         self.0.retain(|(hour, _)| *hour < from);
         self.0.push((from, index));
         if self.0.len() > STEPS_MAX {
-            // Merge the two oldest entries. This can only make more hours appear changed.
-            let (oldest, _) = self.0.remove(0);
-            if let Some(next) = self.0.first_mut() {
-                next.0 = oldest;
+            // Merging two entries makes the hours between them appear changed, so it takes those that are closest
+            // relative to their age. The rewrites of recent hours then leave the cached data of old ones valid.
+            let age = |hour: HourStart| u128::from(from.0.abs_diff(hour.0)) + 1;
+            let pairs = self.0.iter().zip(self.0.iter().skip(1)).enumerate();
+            let closest =
+                pairs.min_by_key(|(_, (older, newer))| (age(older.0) << 16) / age(newer.0));
+            let position = closest.map_or(0, |(position, _)| position);
+            let (older, _) = self.0.remove(position);
+            if let Some(newer) = self.0.get_mut(position) {
+                newer.0 = older;
             }
         }
     }
@@ -43,6 +49,15 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn rewrites_of_recent_hours_keep_the_version_of_the_earlier_history() {
+        let mut log = RewriteLog::since(LogIndex(1));
+        for hour in 2..1_000 {
+            log.record(HourStart(hour * 3_600_000), LogIndex(hour as u64));
+        }
+        assert_eq!(log.last_rewrite_before(HourStart(0)), LogIndex(1));
+    }
 
     proptest! {
         #![proptest_config(ProptestConfig {

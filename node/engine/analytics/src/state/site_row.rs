@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     erasure::SiteErasures, expiry::ExpiryBounds, imports::Imports, journal::Journal,
-    recent::StoredRecent,
+    recent::StoredRecent, value_caps::ValueLimit,
 };
 use crate::{
     AppliedSettings, Zone,
@@ -27,12 +27,13 @@ use crate::{
 };
 
 /// A row has the lowest version that can hold it. In version 3 a [`SiteRowTrailer`] follows the body. Version 4 adds
-/// the [`ExpiryBounds`], version 5 the [`SiteErasures`], and version 6 the [`Journal`].
-const SITE_VERSIONS: RangeInclusive<u8> = 2..=JOURNAL_VERSION;
+/// the [`ExpiryBounds`], version 5 the [`SiteErasures`], version 6 the [`Journal`], and version 7 the [`ValueLimit`].
+const SITE_VERSIONS: RangeInclusive<u8> = 2..=VALUE_LIMIT_VERSION;
 const TRAILER_VERSION: u8 = 3;
 const EXPIRY_VERSION: u8 = 4;
 const ERASURES_VERSION: u8 = 5;
 const JOURNAL_VERSION: u8 = 6;
+const VALUE_LIMIT_VERSION: u8 = 7;
 const HOT_VERSIONS: RangeInclusive<u8> = 1..=2;
 /// The versions of a hot row with journaled events. They differ from those of all other hot rows.
 const PLAIN_EVENTS_VERSION: u8 = 128;
@@ -69,6 +70,8 @@ pub(super) struct SiteRowBody {
     /// Present if the site is cold. The body then has no hot state.
     #[serde(skip)]
     pub(super) journal: Option<Box<Journal>>,
+    #[serde(skip)]
+    pub(super) value_limit: ValueLimit,
 }
 
 /// The fields that older binaries do not support.
@@ -89,6 +92,17 @@ impl SiteRowBody {
             self.v1_runs = v1_runs;
         }
         match &self.trailer {
+            trailer if self.value_limit != ValueLimit::Low => encode(
+                VALUE_LIMIT_VERSION,
+                &(
+                    &self,
+                    trailer,
+                    self.expiry,
+                    &self.erasures,
+                    &self.journal,
+                    self.value_limit,
+                ),
+            ),
             trailer if self.journal.is_some() => encode(
                 JOURNAL_VERSION,
                 &(&self, trailer, self.expiry, &self.erasures, &self.journal),
@@ -111,7 +125,15 @@ impl SiteRowBody {
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, RowError> {
         let plain = unpack(strip_version(bytes, SITE_VERSIONS)?)?;
         let (mut body, rest) = postcard::take_from_bytes::<Self>(&plain).map_err(damaged)?;
-        if bytes.first() == Some(&JOURNAL_VERSION) {
+        if bytes.first() == Some(&VALUE_LIMIT_VERSION) {
+            (
+                body.trailer,
+                body.expiry,
+                body.erasures,
+                body.journal,
+                body.value_limit,
+            ) = postcard::from_bytes(rest).map_err(damaged)?;
+        } else if bytes.first() == Some(&JOURNAL_VERSION) {
             (body.trailer, body.expiry, body.erasures, body.journal) =
                 postcard::from_bytes(rest).map_err(damaged)?;
         } else if bytes.first() == Some(&ERASURES_VERSION) {

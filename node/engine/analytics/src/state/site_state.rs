@@ -10,7 +10,7 @@ use ringtail_proto::{DropReason, HourStart, LogIndex, SiteId, UnixMillis};
 use super::{
     erasure::SiteErasures, expiry::ExpiryState, hot_runs::HotRuns, hour_sums::HourSums,
     imports::Imports, journal::Journal, kept_sources::HourVisitors, recent::RecentMinutes,
-    rewrite_log::RewriteLog,
+    rewrite_log::RewriteLog, value_caps::ValueLimit,
 };
 use crate::{
     AppliedSettings, Zone,
@@ -83,6 +83,7 @@ pub struct SiteState {
     pub(super) journal: Option<Box<Journal>>,
     /// Whether the ring is known to have feature level 7, which journals require.
     pub(super) may_use_journal: bool,
+    pub(super) value_limit: ValueLimit,
 }
 
 impl SiteState {
@@ -123,6 +124,7 @@ impl SiteState {
             hot_events: 0,
             journal: None,
             may_use_journal: false,
+            value_limit: ValueLimit::Low,
         }
     }
 

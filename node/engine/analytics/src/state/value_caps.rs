@@ -2,6 +2,8 @@
 
 use hashbrown::{HashMap, HashSet};
 
+use serde::{Deserialize, Serialize};
+
 use crate::{
     HitSelection, NO_VALUE, REMAINDER, ValueId, Values,
     id_hash::IdSet,
@@ -13,8 +15,26 @@ use crate::{
     },
 };
 
-/// The maximum number of distinct values per table in an hour.
-pub(crate) const HOUR_VALUES_MAX: usize = 10_000;
+/// The limit on the distinct values per table in each hour of a site. The site row stores it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum ValueLimit {
+    /// The limit before feature level 11, which large shops exceed.
+    #[default]
+    Low,
+    /// The high limit, on a site that has had events under the low one.
+    Raised,
+    /// The high limit, which only guards against floods.
+    High,
+}
+
+impl ValueLimit {
+    pub(crate) const fn values_max(self) -> usize {
+        match self {
+            Self::Low => 10_000,
+            Self::Raised | Self::High => 250_000,
+        }
+    }
+}
 
 /// A table of values. There is one per event dimension and one per attribute group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -102,10 +122,13 @@ impl ValueCaps {
     }
 
     /// Returns the tables that have more values than the cap.
-    pub(crate) fn tables_over_cap(&self) -> impl Iterator<Item = ValueTable> + '_ {
+    pub(crate) fn tables_over_cap(
+        &self,
+        limit: ValueLimit,
+    ) -> impl Iterator<Item = ValueTable> + '_ {
         let tables = (0_u8..).zip(&self.counts);
         tables
-            .filter(|(_, count)| **count as usize > HOUR_VALUES_MAX)
+            .filter(move |(_, count)| **count as usize > limit.values_max())
             .map(|(code, _)| ValueTable::from_code(code))
     }
 
@@ -176,20 +199,20 @@ impl ValueWeights {
 
     /// Selects the values to fold, keeping half the cap for each table that exceeds it. Values with fewer events are
     /// folded first, and ties fold the value whose bytes sort last.
-    pub(crate) fn rarest(self, values: &Values) -> FoldedValues {
+    pub(crate) fn rarest(self, values: &Values, limit: ValueLimit) -> FoldedValues {
         let mut tables: HashMap<ValueTable, Vec<(u64, ValueId)>> = HashMap::new();
         for ((table, value), events) in self.events {
             tables.entry(table).or_default().push((events, value));
         }
         let mut result = FoldedValues::default();
         for (table, mut rows) in tables {
-            if rows.len() <= HOUR_VALUES_MAX {
+            if rows.len() <= limit.values_max() {
                 continue;
             }
             rows.sort_by_cached_key(|(events, value)| {
                 (std::cmp::Reverse(*events), sort_text(table, *value, values))
             });
-            let keep = HOUR_VALUES_MAX / 2;
+            let keep = limit.values_max() / 2;
             for (_, value) in rows.split_off(keep.min(rows.len())) {
                 result.values.insert((table, value));
             }

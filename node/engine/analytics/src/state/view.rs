@@ -48,6 +48,7 @@ pub struct SiteView {
     index: LogIndex,
     leader_time: UnixMillis,
     settings: Arc<AppliedSettings>,
+    timeout_ms_max: i64,
     values: Values,
     chunks: Vec<Arc<RunChunk>>,
     hours: BTreeMap<HourStart, (Arc<Minutes>, RemainderCounts)>,
@@ -79,7 +80,7 @@ pub struct VisitSpan {
 }
 
 /// Identifies the version of the data in a time range.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RangeVersion {
     /// The log index at which stored hours were last rewritten.
     stored: LogIndex,
@@ -103,6 +104,7 @@ impl SiteState {
             index: self.index,
             leader_time: self.leader_time,
             settings: self.settings.clone(),
+            timeout_ms_max: self.timeout_ms_max,
             values: self.interner.values().clone(),
             chunks: self.runs.chunks().to_vec(),
             hours: self
@@ -162,6 +164,12 @@ impl SiteView {
     #[must_use]
     pub fn settings(&self) -> &AppliedSettings {
         &self.settings
+    }
+
+    /// Returns the longest visit timeout that the site has had.
+    #[must_use]
+    pub fn timeout_ms_max(&self) -> i64 {
+        self.timeout_ms_max.max(self.settings.visit_timeout_ms)
     }
 
     /// Returns the site's time zone.

@@ -69,6 +69,7 @@ fn file_is_parsed_into_the_expected_rule_set() {
         uses_event_lists: false,
         uses_order_records: false,
         uses_keyed_orders: false,
+        keeps_many_values: false,
         from: None,
         bots: Some(BotRules {
             are: vec![

@@ -9,7 +9,7 @@ use ringtail_scan::{AttributionCounts, AttributionQuery, CONVERSION_PARTS, Credi
 use super::{
     context::AnalysisContext,
     request::{bounded, row_limit},
-    runner::{Lookback, Needs},
+    runner::Needs,
 };
 use crate::{QueryError, error::invalid, period::TimeRange};
 
@@ -78,7 +78,7 @@ impl AnalysisContext<'_> {
             ));
         }
         let needs = Needs {
-            lookback: Lookback::Millis(query.lookback_ms),
+            lookback_ms: query.lookback_ms,
             filters: std::slice::from_ref(&query.conversion),
             grouping: Some(&query.grouping),
             ..Needs::period(range)

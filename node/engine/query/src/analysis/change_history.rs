@@ -45,7 +45,7 @@ impl AnalysisContext<'_> {
             if pair
                 .iter()
                 .any(|it| it.start.0 < first_ms || it.start >= it.end)
-                || history.pairs.len() >= COMPARISONS_MIN && self.measure(&read)?.0 > EVENTS_MAX
+                || history.pairs.len() >= COMPARISONS_MIN && self.events_in(&read)? > EVENTS_MAX
             {
                 break;
             }

@@ -1,9 +1,6 @@
 //! The site, periods and filters that all analyses share, and the metadata of their responses.
 
-use std::sync::{
-    Arc, OnceLock,
-    atomic::{AtomicU64, Ordering::Relaxed},
-};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use ringtail_analytics::TotalsCatalog;
 use ringtail_api_model::{
@@ -11,7 +8,7 @@ use ringtail_api_model::{
     AnalysisResult, DateRangeSpec, Metric, MoneyCell, StatsFilter, StatsRequest, StatsResponse,
 };
 use ringtail_proto::UnixMillis;
-use ringtail_scan::{Filter, Grouping, RevenueTotals, UserLinks};
+use ringtail_scan::{Filter, Grouping, RevenueTotals};
 
 use super::request::parse_condition;
 use crate::{
@@ -38,8 +35,6 @@ pub(super) struct AnalysisContext<'a> {
     pub(super) plan: QueryPlan,
     pub(super) goals: Vec<GoalInfo>,
     pub(super) unlisted_events: AtomicU64,
-    /// Loaded by the first run that needs them, and shared with the later runs of the request.
-    pub(super) user_links: OnceLock<Arc<UserLinks>>,
 }
 
 impl<'a> AnalysisContext<'a> {
@@ -72,7 +67,6 @@ impl<'a> AnalysisContext<'a> {
             plan,
             goals: GoalInfo::all(replica.source),
             unlisted_events: AtomicU64::new(0),
-            user_links: OnceLock::new(),
         })
     }
 

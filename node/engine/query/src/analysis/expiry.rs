@@ -1,14 +1,15 @@
 //! The summaries that retention stores before it deletes visits. They are computed within the limits of an analysis.
 
-use ringtail_analytics::Summary;
-use ringtail_api_model::{AnalysisOptions, AnalysisRequest, AnalysisScope, DateRangeSpec};
-use ringtail_proto::UnixMillis;
+use std::sync::Arc;
 
-use super::{
-    context::AnalysisContext,
-    runner::{Lookback, Needs},
+use ringtail_analytics::Summary;
+use ringtail_proto::UnixMillis;
+use ringtail_scan::{AnalysisSource, Analyzer, Filter};
+
+use crate::{
+    QueryError, ReplicaView, ReportEngine, SiteInfo, engine::LaneRequest,
+    order_attributes::renew_order_summaries,
 };
-use crate::{QueryError, ReplicaView, ReportEngine, SiteInfo};
 
 impl ReportEngine {
     /// Returns the summaries with which reports about the days from `before` on stay the same once the earlier days expire.
@@ -25,29 +26,37 @@ impl ReportEngine {
         before: UnixMillis,
         is_cancelled: &(dyn Fn() -> bool + Sync),
     ) -> Result<(Vec<Summary>, bool), QueryError> {
-        // The context requires a request, of which only the period is used.
-        let request = AnalysisRequest {
-            scope: AnalysisScope::new(&site.domain, DateRangeSpec::named("day"), Vec::new()),
-            options: AnalysisOptions::Retention(Box::default()),
+        let request = LaneRequest {
+            site,
+            replica,
+            filters: &[],
+            is_large: true,
+            is_cancelled,
         };
-        let now = replica.position.leader_time;
-        let context = AnalysisContext::new(self, &request, site, replica, now, is_cancelled)?;
-        let needs = Needs {
-            lookback: Lookback::WholeHistory,
-            ..Needs::period(&context.plan.main.range)
-        };
-        context.run_with_counter(&needs, |analyzer, counter| {
-            let links = context.user_links(counter)?;
-            let of_visits = analyzer.summarize_visits(&links, before.0);
-            let mut summaries = of_visits.map_err(|error| counter.scan_error(error))?;
-            match counter.summarize_orders(links, before, &mut summaries) {
-                Err(QueryError::TooManyEvents | QueryError::TooManyRows(_))
-                    if counter.is_last_lane =>
-                {
-                    Ok((summaries, false))
-                }
-                outcome => outcome.map(|()| (summaries, true)),
+        let mut summaries = self.run_in_lanes(&request, |counter| {
+            let _permit = counter.lane.acquire(site.id, is_cancelled)?;
+            let people = counter.people(&[])?;
+            let of_visits = Analyzer::new(AnalysisSource {
+                scan: &counter.scan_source(),
+                people: Some(Arc::clone(&people)),
+                currency: site.currency.as_ref(),
+                converter: None,
+                filter: Filter::everything(),
+            })
+            .summarize_visits(&people.links, before.0);
+            of_visits.map_err(|error| counter.scan_error(error))
+        })?;
+        let unsummarized = renew_order_summaries(replica, before, &mut summaries)?;
+        let of_orders = self.run_in_lanes(&request, |counter| {
+            let _permit = counter.lane.acquire(site.id, is_cancelled)?;
+            counter.summarize_orders(&unsummarized)
+        });
+        match of_orders {
+            Err(QueryError::TooManyEvents | QueryError::TooManyRows(_)) => {
+                return Ok((summaries, false));
             }
-        })
+            of_orders => summaries.extend(of_orders?),
+        }
+        Ok((summaries, true))
     }
 }

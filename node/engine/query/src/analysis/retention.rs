@@ -5,11 +5,7 @@ use ringtail_api_model::{
 };
 use ringtail_scan::{CohortCell, CohortCounts, CohortQuery, CohortTable};
 
-use super::{
-    context::AnalysisContext,
-    request::row_limit,
-    runner::{Lookback, Needs},
-};
+use super::{context::AnalysisContext, request::row_limit, runner::Needs};
 use crate::{QueryError, buckets::Bucket, error::invalid, period::TimeRange};
 
 const COHORTS_MAX: usize = 120;
@@ -86,7 +82,6 @@ impl AnalysisContext<'_> {
             cell,
         };
         let needs = Needs {
-            lookback: Lookback::WholeHistory,
             grouping: query.grouping.as_ref(),
             ..Needs::period(range)
         };

@@ -229,7 +229,7 @@ impl AnalysisContext<'_> {
         request.include.compare = None;
         request.metrics = metrics.iter().copied().map(String::from).collect();
         match self.query(&request) {
-            // An analysis can cover more events than a report, and its other findings still hold.
+            // The other findings of the analysis still hold.
             Err(QueryError::TooManyEvents | QueryError::TooManyRows(_)) => Ok(Vec::new()),
             response => Ok(response?.results),
         }

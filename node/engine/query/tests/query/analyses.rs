@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::{
     shop::{SECOND_WEEK, shop},
-    site::{TestSite, hit},
+    site::{TestSite, engine, hit},
 };
 
 fn pages(paths: &[&str]) -> Value {
@@ -50,7 +50,8 @@ fn requests() -> [(AnalysisKind, Value); 8] {
 fn the_length_of_windows_does_not_affect_results() {
     let mut site = shop(5, |_| {});
     let whole = requests().map(|(kind, body)| site.analysis(kind, body));
-    site.reports.window_events = 10;
+    site.reports = engine(1 << 30);
+    site.reports.window_bytes = 1;
     for ((kind, body), expected) in requests().into_iter().zip(whole) {
         assert_eq!(site.analysis(kind, body), expected, "{kind:?}");
     }
@@ -65,7 +66,7 @@ fn analyses_stop_when_cancelled_over_their_limit_or_expired() {
         assert!(matches!(result, Err(QueryError::TimedOut)), "{kind:?}");
         assert_eq!(polls.into_inner(), 31, "{kind:?}");
     }
-    site.reports.limit_scans(10_000, usize::MAX);
+    site.reports = engine(1_000);
     for (kind, body) in requests() {
         let result = site.try_analysis(kind, body, &|| false);
         assert!(

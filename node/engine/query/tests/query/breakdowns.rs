@@ -441,6 +441,7 @@ fn estimate_never_exceeds_exact_counts() {
 #[test]
 fn remainder_row_comes_last() {
     let mut site = TestSite::new("UTC");
+    site.reports.exact_events_max = 0;
     let hits: Vec<_> = (0..1_200_u64)
         .map(|n| hit("2026-11-18T10:00:00Z", n % 50, &format!("/{n:04}")))
         .collect();

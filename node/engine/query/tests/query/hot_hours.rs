@@ -60,7 +60,7 @@ fn stored_and_hot_events_together_decide_whether_visitors_are_estimated() {
 }
 
 #[test]
-fn stored_remainder_is_kept_when_a_busy_hour_is_counted_from_sums() {
+fn every_page_has_a_row_beside_a_busy_hour_although_a_rollup_has_a_remainder() {
     let mut site = TestSite::new("UTC");
     let many = (0..1_200).map(|n| hit("2026-11-21T02:00:00Z", n % 50, &format!("/old/{n}")));
     site.send(&many.collect::<Vec<Hit>>());
@@ -70,5 +70,10 @@ fn stored_remainder_is_kept_when_a_busy_hour_is_counted_from_sums() {
         "site_id": "example.com", "date_range": "day", "metrics": ["visitors"], "dimensions": ["event:page"],
     }));
     assert_eq!(response["meta"]["is_exact"], true);
-    assert_eq!(response["meta"]["remainder"]["label"], "(other)");
+    let rows = response["results"].as_array().unwrap().iter();
+    assert_eq!(
+        rows.filter(|row| row["dimensions"][0].as_str().unwrap().starts_with("/old/"))
+            .count(),
+        1_200
+    );
 }

@@ -6,7 +6,7 @@ use ringtail_query::QueryError;
 use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
-use crate::site::{TestSite, hit, rows};
+use crate::site::{TestSite, engine, hit, rows};
 
 fn site() -> TestSite {
     let mut site = TestSite::new("UTC");
@@ -29,12 +29,13 @@ fn pages_by_source() -> Value {
 fn oversized_query_is_rejected_with_advice() {
     let error = |bytes_max, rows_max| {
         let mut site = site();
-        site.reports.limit_scans(bytes_max, rows_max);
+        site.reports = engine(bytes_max);
+        site.reports.limit_rows(rows_max);
         let error = site.try_query(&pages_by_source()).unwrap_err();
         assert_eq!(error.kind().http_status(), 400, "{error}");
         error
     };
-    let (rows, events) = (error(usize::MAX, 2), error(10, usize::MAX));
+    let (rows, events) = (error(1 << 30, 2), error(10, usize::MAX));
     assert!(matches!(rows, QueryError::TooManyRows(2)), "{rows}");
     assert!(matches!(events, QueryError::TooManyEvents), "{events}");
     assert_wording("oversized_queries", format!("{rows}\n{events}"));
@@ -63,4 +64,53 @@ fn report_can_be_cancelled_at_every_step_without_affecting_later_ones() {
             }
         }
     }
+}
+
+#[test]
+fn a_report_waits_for_the_memory_that_other_queries_use() {
+    let (expected, site) = (site().table(pages_by_source()), site());
+    let other = site.reports.memory().reservation();
+    other.grow(site.reports.memory().bytes_max()).unwrap();
+    let polls = AtomicUsize::new(0);
+    let refused = site
+        .try_query_cancellable(&pages_by_source(), &|| polls.fetch_add(1, Relaxed) >= 5)
+        .unwrap_err();
+    assert!(matches!(refused, QueryError::MemoryInUse), "{refused}");
+    assert_eq!(refused.kind().http_status(), 503);
+    let release_soon = || {
+        if polls.fetch_add(1, Relaxed) == 12 {
+            other.shrink_to(0);
+        }
+        false
+    };
+    assert_eq!(
+        rows(
+            &site
+                .try_query_cancellable(&pages_by_source(), &release_soon)
+                .unwrap()
+        ),
+        expected
+    );
+}
+
+#[test]
+fn the_patterns_of_a_query_share_one_limit_and_count_against_the_memory() {
+    let with = |pattern: &str, count| {
+        let mut query = pages_by_source();
+        query["filters"] = (0..count)
+            .map(|number| json!(["matches_not", "event:page", [format!("{pattern}{number}")]]))
+            .collect();
+        query
+    };
+    let mut site = site();
+    assert_eq!(
+        site.table(with("^/blog/.*", 200)),
+        site.table(pages_by_source())
+    );
+    assert_wording("oversized_patterns", site.rejection(with(r"\pL{8}", 17)));
+    site.reports = engine(1 << 20);
+    assert!(matches!(
+        site.try_query(&with(r"\pL{8}", 1)),
+        Err(QueryError::MemoryInUse)
+    ));
 }

@@ -18,6 +18,7 @@ mod filters;
 mod hot_hours;
 mod imported_totals;
 mod keyed_orders;
+mod large_sites;
 mod limits;
 mod order_records;
 mod page_details;

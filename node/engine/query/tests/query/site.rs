@@ -24,8 +24,8 @@ use ringtail_proto::{
     },
 };
 use ringtail_query::{
-    QueryError, ReplicaPosition, ReplicaView, ReportEngine, SiteInfo, parse_analysis, parse_query,
-    realtime_visitors,
+    QueryError, ReplicaPosition, ReplicaView, ReportEngine, ReportMemory, SiteInfo, parse_analysis,
+    parse_query, realtime_visitors,
 };
 use serde_json::Value;
 
@@ -159,6 +159,11 @@ impl Hit {
         self
     }
 
+    pub(crate) const fn with_many_values(mut self) -> Self {
+        self.flags |= EventFlags::MANY_VALUES;
+        self
+    }
+
     /// Marks the hit as one whose visitor id stands for its user.
     pub(crate) fn following_user(mut self) -> Self {
         self.flags |= EventFlags::FOLLOWS_USER;
@@ -254,7 +259,7 @@ impl TestSite {
                 generation: Generation(0),
                 switches: 0,
             },
-            reports: ReportEngine::new(1 << 20),
+            reports: engine(1 << 30),
             settings: SiteSettings::default(),
             now: UnixMillis(0),
         };
@@ -481,6 +486,11 @@ impl TestSite {
         self.rows.hours_read.load(Ordering::Relaxed)
     }
 
+    /// Returns the number of stored hours that were read by range since the last call.
+    pub(crate) fn take_hours_scanned(&self) -> usize {
+        self.rows.hours_scanned.swap(0, Ordering::Relaxed)
+    }
+
     pub(crate) fn at(&mut self, now: &str) -> &mut Self {
         self.now = millis(now);
         self
@@ -573,6 +583,14 @@ impl TestSite {
     }
 }
 
+/// Returns an engine with empty caches and a budget for queries.
+pub(crate) fn engine(query_bytes_max: usize) -> ReportEngine {
+    ReportEngine::new(ReportMemory {
+        query_bytes_max,
+        cache_bytes_max: 4 << 20,
+    })
+}
+
 pub(crate) fn rows(response: &Value) -> String {
     let cells = |list: &Value| {
         let cells = list.as_array().unwrap().iter();
@@ -623,6 +641,7 @@ fn transitions(timezone: &str) -> Vec<ZoneTransition> {
 struct MemoryRows {
     rows: BTreeMap<SiteRow, Bytes>,
     hours_read: AtomicUsize,
+    hours_scanned: AtomicUsize,
 }
 
 impl MemoryRows {
@@ -650,7 +669,11 @@ impl RowReader for MemoryRows {
         to: SiteRow,
         visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
     ) -> Result<(), RowReadError> {
-        RowReader::range(&self.rows, from, to, visit)
+        RowReader::range(&self.rows, from, to, &mut |row, bytes| {
+            self.hours_scanned
+                .fetch_add(matches!(row, SiteRow::Rows(_)).into(), Ordering::Relaxed);
+            visit(row, bytes)
+        })
     }
 }
 

@@ -3,28 +3,25 @@
 use std::{
     ops::Range,
     sync::{
-        Arc, Mutex, PoisonError,
-        atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed},
+        Arc,
+        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed},
     },
 };
 
-use ringtail_analytics::{ReportingCurrency, SiteView};
-use ringtail_proto::{RowReader, UnixMillis};
+use ringtail_analytics::ReportingCurrency;
+use ringtail_proto::Reservation;
 
 use super::window::Window;
-use crate::{Filter, People, ReadHours, RevenueConverter, ScanError, SiteVisits};
+use crate::{
+    Filter, People, RevenueConverter, ScanError, ScanSource, UserLinks,
+    site_visits::SiteVisits,
+    windows::{Reading, Windows},
+};
 
-/// Runs a function on each available thread and waits for all of them.
-type RunOnThreads<'a> = dyn Fn(&(dyn Fn() + Sync)) + Sync + 'a;
-
-/// The data that an analysis reads, and its limits.
+/// The data that an analysis reads.
 pub struct AnalysisSource<'a> {
-    /// The site's state.
-    pub view: &'a SiteView,
-    /// The site's rows.
-    pub rows: &'a dyn RowReader,
-    /// Decodes the stored hours.
-    pub hours: &'a (dyn ReadHours + Sync),
+    /// The site's visits, and the limits.
+    pub scan: &'a ScanSource<'a>,
     /// The users and histories of the visits. Without them, each visitor is a person.
     pub people: Option<Arc<People>>,
     /// The site's reporting currency.
@@ -33,16 +30,6 @@ pub struct AnalysisSource<'a> {
     pub converter: Option<Arc<RevenueConverter>>,
     /// Selects the visits to analyze.
     pub filter: Filter,
-    /// The maximum length of the windows in which visits are read. It does not affect the result.
-    pub window_ms: i64,
-    /// The maximum memory for the visits of one window.
-    pub window_bytes_max: usize,
-    /// The maximum memory for the records of all visits.
-    pub kept_bytes_max: usize,
-    /// Polled periodically and allowed to block. Returning `true` cancels the analysis.
-    pub is_cancelled: &'a (dyn Fn() -> bool + Sync),
-    /// Runs a function on each available thread and waits for all of them.
-    pub run_on_threads: &'a RunOnThreads<'a>,
 }
 
 /// Runs analyses on one site. Periods are in Unix milliseconds.
@@ -50,17 +37,20 @@ pub struct AnalysisSource<'a> {
 /// Every analysis fails if it is cancelled, exceeds a limit, or cannot read the events of its period.
 pub struct Analyzer<'a> {
     pub(super) source: AnalysisSource<'a>,
-    kept_bytes: AtomicUsize,
+    /// The memory of the records and labels.
+    pub(super) kept: Reservation,
+    pub(super) is_out_of_memory: AtomicBool,
     pub(super) unlisted_events: AtomicU64,
 }
 
 impl<'a> Analyzer<'a> {
     /// Creates an analyzer.
     #[must_use]
-    pub const fn new(source: AnalysisSource<'a>) -> Self {
+    pub fn new(source: AnalysisSource<'a>) -> Self {
         Self {
+            kept: source.scan.cache.memory.reservation(),
+            is_out_of_memory: AtomicBool::new(false),
             source,
-            kept_bytes: AtomicUsize::new(0),
             unlisted_events: AtomicU64::new(0),
         }
     }
@@ -72,17 +62,24 @@ impl<'a> Analyzer<'a> {
         self.unlisted_events.load(Relaxed)
     }
 
+    /// Returns the site's links. The cache may be too small for them, so those of the source come first.
+    pub(super) fn user_links(&self) -> Result<Arc<UserLinks>, ScanError> {
+        self.source.people.as_ref().map_or_else(
+            || self.source.scan.user_links(),
+            |people| Ok(Arc::clone(&people.links)),
+        )
+    }
+
     /// Counts memory that stays in use until the analysis ends.
     pub(super) fn track_memory(&self, bytes: usize) {
-        self.kept_bytes.fetch_add(bytes, Relaxed);
+        self.is_out_of_memory
+            .fetch_or(self.kept.grow(bytes).is_err(), Relaxed);
     }
 
     /// Fails if the analysis is cancelled or keeps too much memory.
     pub(super) fn check(&self) -> Result<(), ScanError> {
-        if (self.source.is_cancelled)() {
-            return Err(ScanError::Cancelled);
-        }
-        if self.kept_bytes.load(Relaxed) > self.source.kept_bytes_max {
+        self.source.scan.check()?;
+        if self.is_out_of_memory.load(Relaxed) {
             Err(ScanError::TooManyEvents)
         } else {
             Ok(())
@@ -107,49 +104,41 @@ impl<'a> Analyzer<'a> {
         ranges: &[Range<i64>],
         each: impl Fn(&mut Window<'_>) -> Result<T, ScanError> + Sync,
     ) -> Result<Vec<T>, ScanError> {
-        let windows: Vec<_> = ranges.iter().flat_map(|range| self.split(range)).collect();
-        self.map(&windows, |(range, is_first)| {
-            let AnalysisSource {
-                view,
-                rows,
-                hours,
-                window_bytes_max,
-                ..
-            } = self.source;
-            let bounds = (UnixMillis(range.start), UnixMillis(range.end));
-            let mut visits = SiteVisits::load(view, bounds, rows, hours, window_bytes_max)?
-                .ok_or(ScanError::TooManyEvents)?;
-            visits.converter.clone_from(&self.source.converter);
-            if let Some(people) = &self.source.people {
-                visits.set_people(Arc::clone(people));
-            }
-            each(&mut Window::new(self, &visits, range.clone(), *is_first))
-        })
+        self.read_as(Reading::Hours, ranges, each)
     }
 
-    /// Splits a range into windows, and flags the first. The last window takes all of the future.
-    fn split(&self, range: &Range<i64>) -> Vec<(Range<i64>, bool)> {
-        let view = self.source.view;
-        let mut windows = Vec::new();
-        let mut start = range.start.max(view.visits_from_ms());
-        let present_end = range.end.min(view.leader_time().0);
-        while start < range.end {
-            // Windows shrink towards the end, so that the threads finish at about the same time.
-            let length_ms = (present_end.saturating_sub(start) / 3)
-                .clamp(self.source.window_ms / 6, self.source.window_ms);
-            let end = start.saturating_add(length_ms);
-            let end = if end < present_end {
-                view.zone()
-                    .hour_end(view.zone().hour_of(UnixMillis(end - 1)))
-                    .0
-                    .min(range.end)
-            } else {
-                range.end
-            };
-            windows.push((start..end, windows.is_empty()));
-            start = end;
-        }
-        windows
+    /// Like [`Self::read_ranges`], for one form of the stored visits.
+    pub(super) fn read_as<T: Send>(
+        &self,
+        reading: Reading,
+        ranges: &[Range<i64>],
+        each: impl Fn(&mut Window<'_>) -> Result<T, ScanError> + Sync,
+    ) -> Result<Vec<T>, ScanError> {
+        let AnalysisSource {
+            scan,
+            people,
+            converter,
+            ..
+        } = &self.source;
+        let ranges = Vec::from_iter(
+            ranges
+                .iter()
+                .map(|range| range.start.max(scan.view.visits_from_ms())..range.end),
+        );
+        let windows = Windows::new(scan, &ranges, reading);
+        let results = scan.on_threads(|| {
+            let mut results = Vec::new();
+            windows.for_each(|plan| {
+                let (number, visits) = (
+                    plan.number,
+                    SiteVisits::load(scan, plan, people.as_ref(), converter.as_ref())?,
+                );
+                results.push((number, each(&mut Window::new(self, &visits))?));
+                self.check()
+            })?;
+            Ok(results)
+        });
+        results.map(in_order)
     }
 
     /// Maps the items in parallel. Returns the results in order, or an error after stopping early.
@@ -158,25 +147,25 @@ impl<'a> Analyzer<'a> {
         items: &[I],
         each: impl Fn(&I) -> Result<T, ScanError> + Sync,
     ) -> Result<Vec<T>, ScanError> {
-        let (next, results) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
-        (self.source.run_on_threads)(&|| {
-            loop {
-                let index = next.fetch_add(1, Relaxed);
-                let Some(item) = items.get(index) else { return };
-                let result = self.check().and_then(|()| each(item));
-                if result.is_err() {
-                    next.store(items.len(), Relaxed);
-                }
-                results
-                    .lock()
-                    .unwrap_or_else(PoisonError::into_inner)
-                    .push((index, result));
-            }
+        let next = AtomicUsize::new(0);
+        let results = self.source.scan.on_threads(|| {
+            let indexes = std::iter::repeat_with(|| next.fetch_add(1, Relaxed));
+            let taken = indexes.map_while(|index| Some((index, items.get(index)?)));
+            let results =
+                taken.map(|(index, item)| Ok((index, self.check().and_then(|()| each(item))?)));
+            results
+                .collect::<Result<_, ScanError>>()
+                .inspect_err(|_| next.store(items.len(), Relaxed))
         });
-        let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
-        results.sort_unstable_by_key(|(index, _)| *index);
-        results.into_iter().map(|(_, result)| result).collect()
+        results.map(in_order)
     }
+}
+
+/// Sorts the numbered results of all threads.
+fn in_order<T>(results: Vec<Vec<(usize, T)>>) -> Vec<T> {
+    let mut results = Vec::from_iter(results.into_iter().flatten());
+    results.sort_unstable_by_key(|(number, _)| *number);
+    results.into_iter().map(|(_, result)| result).collect()
 }
 
 /// Returns the index of the bucket that contains a time, given the start of each bucket.

@@ -10,7 +10,7 @@ use ringtail_analytics::{
 
 use super::{
     analyzer::Analyzer,
-    by_person::{VisitRecord, WindowRecords},
+    by_person::{VisitRecord, WindowRecords, people_with},
     conversions::{Conversion, ConversionReader, RevenueTotals},
     labels::{GroupLabeler, Grouping, Labels},
     matcher::EventMatcher,
@@ -111,27 +111,12 @@ impl Analyzer<'_> {
         query: &AttributionQuery<'_>,
     ) -> Result<AttributionCounts, ScanError> {
         let labels = Labels::new(self);
-        let windows = self.read_with_history(
-            &query.period,
-            query.period.start - query.lookback_ms,
-            |visit: &TouchingVisit| !visit.conversions.is_empty(),
-            |window, people| read_touches(window, query, &labels, people),
-            |history| {
-                let stored_from_ms = self.source.view.visits_from_ms();
-                let expired = history
-                    .recent_visits
-                    .iter()
-                    .filter(|it| it.end_ms < stored_from_ms);
-                expired
-                    .map(|it| (it.start_ms, restore_touches(it, &query.grouping, &labels)))
-                    .collect()
-            },
-        )?;
+        let read = |bins: &Range<usize>| self.read_touches(query, &labels, bins);
         let cell = query
             .cell
             .clone()
             .map(|(model, label)| (model, labels.number(label)));
-        let folds = self.fold_people(&windows, |fold: &mut AttributionFold, visits| {
+        let folds = self.fold_in_passes(read, |fold: &mut AttributionFold, visits| {
             let groups = fold.groups.len();
             for (index, visit) in visits.iter().enumerate() {
                 // One user id can have very many visits. The caller repeats the check and returns its error.
@@ -162,13 +147,49 @@ impl Analyzer<'_> {
             ..counts
         })
     }
+
+    /// Reads the visits of the period, and the earlier ones of the people who converted.
+    fn read_touches(
+        &self,
+        query: &AttributionQuery<'_>,
+        labels: &Labels<'_, String>,
+        bins: &Range<usize>,
+    ) -> Result<Vec<WindowRecords<TouchingVisit>>, ScanError> {
+        let (view, earlier) = (
+            self.source.scan.view,
+            query.period.start - query.lookback_ms..query.period.start,
+        );
+        let mut windows = self.read(&query.period, |window| {
+            read_window(window, query, labels, None, bins)
+        })?;
+        let people = people_with(&windows, |visit| !visit.conversions.is_empty());
+        if people.is_empty() {
+            return Ok(windows);
+        }
+        if earlier.start < view.expired_before().0 {
+            windows.push(self.read_summaries(&people, |history| {
+                let expired = history
+                    .recent_visits
+                    .iter()
+                    .filter(|it| it.end_ms < view.visits_from_ms());
+                expired
+                    .map(|it| (it.start_ms, restore_touches(it, &query.grouping, labels)))
+                    .collect()
+            })?);
+        }
+        windows.extend(self.read_ranges(&[earlier], |window| {
+            read_window(window, query, labels, Some(&people), bins)
+        })?);
+        Ok(windows)
+    }
 }
 
-fn read_touches(
+fn read_window(
     window: &mut Window<'_>,
     query: &AttributionQuery<'_>,
     labels: &Labels<'_, String>,
     people: Option<&IdSet<u64>>,
+    bins: &Range<usize>,
 ) -> Result<WindowRecords<TouchingVisit>, ScanError> {
     let is_direct = Filter::Value(
         Field::Dimension(Dimension::Source),
@@ -180,7 +201,7 @@ fn read_touches(
     );
     let mut reader = ConversionReader::new(window, &query.conversion);
     let mut labeler = GroupLabeler::new(window, &query.grouping, labels);
-    let (mut kept, mut events) = (WindowRecords::new(), Vec::new());
+    let (mut kept, mut events) = (WindowRecords::in_bins(bins.clone()), Vec::new());
     let is_needed = |person: u64| people.is_none_or(|people| people.contains(&person));
     window.for_each_visit(|visit| {
         let is_shared = visit.is_on_shared_device();

@@ -1,6 +1,9 @@
 //! Grouping of the records of visits by person.
 
-use std::ops::{ControlFlow, Range};
+use std::{
+    ops::{ControlFlow, Range},
+    sync::atomic::Ordering::Relaxed,
+};
 
 use ringtail_analytics::{VisitorHistory, block::IdSet};
 
@@ -8,7 +11,6 @@ use super::{
     analyzer::Analyzer,
     bins::{BINS, bin_of},
     visit::VisitKey,
-    window::Window,
 };
 use crate::ScanError;
 
@@ -25,12 +27,19 @@ pub(super) struct VisitRecord<T> {
 /// The records of one window.
 pub(super) struct WindowRecords<T> {
     bins: [Vec<VisitRecord<T>>; BINS],
+    /// The bins whose records are kept.
+    kept_bins: Range<usize>,
     heap_bytes: usize,
 }
 
 impl<T> WindowRecords<T> {
     pub(super) fn new() -> Self {
+        Self::in_bins(0..BINS)
+    }
+
+    pub(super) fn in_bins(kept_bins: Range<usize>) -> Self {
         Self {
+            kept_bins,
             bins: std::array::from_fn(|_| Vec::new()),
             heap_bytes: 0,
         }
@@ -38,8 +47,10 @@ impl<T> WindowRecords<T> {
 
     /// Adds a record that owns `heap_bytes` of further memory.
     pub(super) fn push(&mut self, person: u64, key: VisitKey, record: T, heap_bytes: usize) {
-        self.heap_bytes += heap_bytes;
-        if let Some(bin) = self.bins.get_mut(bin_of(person)) {
+        if let Some(bin) = self.bins.get_mut(bin_of(person))
+            && self.kept_bins.contains(&bin_of(person))
+        {
+            self.heap_bytes += heap_bytes;
             bin.push(VisitRecord {
                 person,
                 key,
@@ -49,10 +60,18 @@ impl<T> WindowRecords<T> {
     }
 
     /// Counts the records towards the memory limit.
-    pub(super) fn finish(self, analyzer: &Analyzer<'_>) -> Self {
-        let capacity: usize = self.bins.iter().map(Vec::capacity).sum();
-        analyzer.track_memory(capacity * size_of::<VisitRecord<T>>() + self.heap_bytes);
+    pub(super) fn finish(mut self, analyzer: &Analyzer<'_>) -> Self {
+        self.bins.iter_mut().for_each(Vec::shrink_to_fit);
+        analyzer.track_memory(self.memory_bytes());
         self
+    }
+
+    fn memory_bytes(&self) -> usize {
+        self.bins
+            .iter()
+            .map(|bin| size_of_val(bin.as_slice()))
+            .sum::<usize>()
+            + self.heap_bytes
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &VisitRecord<T>> {
@@ -60,39 +79,72 @@ impl<T> WindowRecords<T> {
     }
 }
 
+/// Returns the people who have a selected record.
+pub(super) fn people_with<T>(
+    windows: &[WindowRecords<T>],
+    is_selected: impl Fn(&T) -> bool,
+) -> IdSet<u64> {
+    let visits = windows.iter().flat_map(WindowRecords::iter);
+    visits
+        .filter(|visit| is_selected(&visit.record))
+        .map(|visit| visit.person)
+        .collect()
+}
+
 impl Analyzer<'_> {
-    /// Reads a period, and then the time from `from_ms` up to it for the people who have a record that `needs_history`.
-    /// `read` receives those people for the earlier windows. `restore` returns the records that a summary has of expired
-    /// visits, each with its start.
-    pub(super) fn read_with_history<T: Send>(
+    /// Folds the records that `read` returns for a range of bins. If those of all bins exceed the memory, it reads the
+    /// visits several times, each time for some of the bins.
+    pub(super) fn fold_in_passes<T: Sync, S: Default + Send>(
         &self,
-        period: &Range<i64>,
-        from_ms: i64,
-        needs_history: impl Fn(&T) -> bool,
-        read: impl Fn(&mut Window<'_>, Option<&IdSet<u64>>) -> Result<WindowRecords<T>, ScanError>
-        + Sync,
+        read: impl Fn(&Range<usize>) -> Result<Vec<WindowRecords<T>>, ScanError>,
+        each: impl Fn(&mut S, &[&VisitRecord<T>]) + Sync,
+    ) -> Result<Vec<S>, ScanError> {
+        let (mut states, mut bins) = (Vec::new(), 0..BINS);
+        let unlisted_events = self.unlisted_events();
+        while bins.start < BINS {
+            let kept_bytes = self.kept.bytes();
+            self.unlisted_events.store(unlisted_events, Relaxed);
+            match read(&bins).and_then(|windows| Ok((self.fold_people(&windows, &each)?, windows)))
+            {
+                Ok((folded, windows)) => {
+                    states.extend(folded);
+                    self.release_records(windows);
+                    bins = bins.end..bins.end + bins.len();
+                }
+                Err(ScanError::TooManyEvents)
+                    if bins.len() > 1 && self.source.scan.limits.read_bytes_max.is_none() =>
+                {
+                    self.kept.shrink_to(kept_bytes);
+                    self.is_out_of_memory.store(false, Relaxed);
+                    bins.end = bins.start + bins.len().div_ceil(4);
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(states)
+    }
+
+    /// Drops records, and returns their memory to the budget.
+    pub(super) fn release_records<T>(&self, windows: Vec<WindowRecords<T>>) {
+        let bytes: usize = windows
+            .into_iter()
+            .map(|records| records.memory_bytes())
+            .sum();
+        self.kept.shrink_to(self.kept.bytes().saturating_sub(bytes));
+    }
+
+    /// Returns the records that the summaries of some people have of expired visits. `restore` returns each with its start.
+    pub(super) fn read_summaries<T>(
+        &self,
+        people: &IdSet<u64>,
         restore: impl Fn(&VisitorHistory) -> Vec<(i64, T)>,
-    ) -> Result<Vec<WindowRecords<T>>, ScanError> {
-        let mut windows = self.read(period, |window| read(window, None))?;
-        let view = self.source.view;
-        let earlier = from_ms.max(view.visits_from_ms())..period.start;
-        let reaches_expired_days = from_ms < view.expired_before().0;
-        if earlier.is_empty() && !reaches_expired_days {
-            return Ok(windows);
-        }
-        let visits = windows.iter().flat_map(WindowRecords::iter);
-        let people: IdSet<u64> = visits
-            .filter(|visit| needs_history(&visit.record))
-            .map(|visit| visit.person)
-            .collect();
-        if !people.is_empty() {
-            windows.extend(self.read_ranges(&[earlier], |window| read(window, Some(&people)))?);
-        }
-        if let Some(known) = self.source.people.as_ref().filter(|_| reaches_expired_days) {
-            let mut expired = WindowRecords::new();
-            view.for_each_history(self.source.rows, &mut |summary, history| {
+    ) -> Result<WindowRecords<T>, ScanError> {
+        let (scan, mut expired) = (self.source.scan, WindowRecords::new());
+        let links = self.user_links()?;
+        scan.view
+            .for_each_history(scan.rows, &mut |summary, history| {
                 let visitor = summary.visitor;
-                let person = known.links.person_of(visitor, history);
+                let person = links.person_of(visitor, history);
                 if people.contains(&person) {
                     for (start_ms, record) in restore(history) {
                         expired.push(person, VisitKey { start_ms, visitor }, record, 0);
@@ -100,9 +152,7 @@ impl Analyzer<'_> {
                 }
                 ControlFlow::Continue(())
             })?;
-            windows.push(expired.finish(self));
-        }
-        Ok(windows)
+        Ok(expired.finish(self))
     }
 
     /// Counts new rows in the state of a bin towards the memory limit.

@@ -6,7 +6,7 @@ use std::{
 };
 
 use ringtail_analytics::{
-    Sale,
+    DAY_MS, HOUR_MS, Sale,
     block::{HitKind, IdMap, parse_rate},
 };
 use ringtail_proto::{CurrencyCode, UnixMillis};
@@ -56,17 +56,20 @@ impl Filter {
 pub(super) struct OrderReader<'a> {
     source: &'a AnalysisSource<'a>,
     range: Range<i64>,
-    /// The orders by mark. They are read on first use.
-    orders: Option<IdMap<u64, Sale>>,
+    /// The number of searches so far. The first covers the window, and the second all times at which its orders can be.
+    searches: usize,
+    /// The orders by mark.
+    orders: IdMap<u64, Sale>,
 }
 
 impl<'a> OrderReader<'a> {
     pub(super) fn new(window: &Window<'a>) -> Self {
-        let range = window.range.clone();
+        let range = window.visits.range.clone();
         Self {
             source: &window.analyzer.source,
             range,
-            orders: None,
+            searches: 0,
+            orders: IdMap::default(),
         }
     }
 
@@ -78,21 +81,33 @@ impl<'a> OrderReader<'a> {
         let Some(mark) = visit.order_mark(event) else {
             return Ok(None);
         };
-        if self.orders.is_none() {
-            let orders = self.orders.insert(IdMap::default());
-            let range = order_times(&self.range);
+        let Range { start, end } = self.range;
+        let ranges = [
+            (
+                UnixMillis(start - HOUR_MS),
+                UnixMillis(end.saturating_add(HOUR_MS)),
+            ),
+            order_times(&self.range),
+        ];
+        let event_times = start - DAY_MS..end.saturating_add(DAY_MS);
+        while let Some(range) = ranges
+            .get(self.searches)
+            .filter(|_| !self.orders.contains_key(&mark))
+        {
+            self.searches += 1;
             self.source
+                .scan
                 .view
-                .for_each_sale(range, self.source.rows, &mut |sale| {
-                    orders.extend(
-                        sale.origin
-                            .filter(|_| !sale.is_refund)
-                            .map(|origin| (origin.mark, sale.clone())),
-                    );
+                .for_each_sale(*range, self.source.scan.rows, &mut |sale| {
+                    let origin = sale
+                        .origin
+                        .filter(|origin| !sale.is_refund && event_times.contains(&origin.time.0));
+                    self.orders
+                        .extend(origin.map(|origin| (origin.mark, sale.clone())));
                     ControlFlow::Continue(())
                 })?;
         }
-        Ok(self.orders.as_ref().and_then(|orders| orders.get(&mark)))
+        Ok(self.orders.get(&mark))
     }
 
     /// Returns an event's revenue, in the reporting currency if there is a rate.
@@ -144,7 +159,7 @@ pub(super) struct ConversionReader<'a> {
 
 impl<'a> ConversionReader<'a> {
     pub(super) fn new(window: &mut Window<'a>, filter: &Filter) -> Self {
-        window.require_fields(&[Field::Revenue]);
+        window.require_details();
         Self {
             matcher: EventMatcher::new(window, filter),
             orders: OrderReader::new(window),

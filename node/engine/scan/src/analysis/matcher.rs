@@ -31,7 +31,7 @@ impl<'a> EventMatcher<'a> {
             evaluator: FilterEvaluator::new(
                 &filter.with_combined_items(),
                 &goals,
-                window.analyzer.source.is_cancelled,
+                window.analyzer.source.scan.is_cancelled,
             ),
             goals,
             matches_all: filter.is_everything(),

@@ -78,7 +78,7 @@ impl Analyzer<'_> {
             filter: filter.clone(),
             group_by: Vec::new(),
             buckets: vec![UnixMillis(period.start)..UnixMillis(period.end)],
-            goals: self.source.view.settings().goals.to_vec(),
+            goals: self.source.scan.view.settings().goals.to_vec(),
             measures: measures.to_vec(),
         }
     }

@@ -3,18 +3,24 @@
 use std::{iter::repeat_n, ops::Range};
 
 use hashbrown::HashMap;
-use ringtail_analytics::{VisitorHistory, block::IdSet};
+use ringtail_analytics::{DAY_MS, VisitorHistory, block::IdSet};
+use ringtail_proto::UnixMillis;
 
 use super::{
     analyzer::{Analyzer, add_counts, bucket_of},
-    by_person::{VisitRecord, WindowRecords},
+    by_person::{VisitRecord, WindowRecords, people_with},
     conversions::{Conversion, ConversionReader, RevenueTotals},
     labels::{GroupLabeler, Grouping, Labels},
     matcher::EventMatcher,
     visit::{ALL_TIME, VisitEvent, VisitKey},
     window::Window,
 };
-use crate::{Filter, ScanError, groups::GroupList};
+use crate::{
+    Filter, ScanError,
+    groups::GroupList,
+    visit_index::{IndexedVisit, VisitIndex},
+    windows::Reading,
+};
 
 /// The cohorts to count.
 pub struct CohortQuery<'a> {
@@ -97,33 +103,17 @@ struct CohortFold {
 }
 
 impl Analyzer<'_> {
-    /// Counts cohorts. It reads the site's whole history up to the end of the period.
+    /// Counts cohorts.
     pub fn cohorts(&self, query: &CohortQuery<'_>) -> Result<CohortTable, ScanError> {
         let labels = Labels::new(self);
-        let is_active = |visit: &CohortVisit| {
-            visit.is_identified && (!query.is_by_order || !visit.purchases.is_empty())
-        };
-        let windows = self.read_with_history(
-            &query.period,
-            i64::MIN,
-            is_active,
-            |window, people| read_window(window, query, &labels, people),
-            |history| {
-                Vec::from_iter(restore_history(
-                    history,
-                    self.source.view.visits_from_ms(),
-                    query,
-                    &labels,
-                ))
-            },
-        )?;
+        let read = |bins: &Range<usize>| self.read_activity(query, &labels, bins);
         let cell_group = query
             .cell
             .as_ref()
             .and_then(|cell| Some(labels.number(cell.group.clone()?)));
         let mut sum = CohortFold::default();
         let mut total = CohortCounts::default();
-        for fold in self.fold_people(&windows, |fold: &mut CohortFold, visits| {
+        for fold in self.fold_in_passes(read, |fold: &mut CohortFold, visits| {
             let groups = fold.groups.len();
             fold.add_person(query, visits, cell_group);
             self.track_rows(fold.groups.len() - groups);
@@ -149,6 +139,106 @@ impl Analyzer<'_> {
             cell_visits: sum.cell_visits,
         })
     }
+
+    /// Reads the visits of the period. For the people who are active in it, it adds their first visit and their earlier purchases.
+    fn read_activity(
+        &self,
+        query: &CohortQuery<'_>,
+        labels: &Labels<'_, String>,
+        bins: &Range<usize>,
+    ) -> Result<Vec<WindowRecords<CohortVisit>>, ScanError> {
+        let mut windows = self.read(&query.period, |window| {
+            read_window(window, query, labels, None, bins)
+        })?;
+        let mut people = people_with(&windows, |visit| {
+            visit.is_identified && (!query.is_by_order || !visit.purchases.is_empty())
+        });
+        let earlier = self.source.scan.view.visits_from_ms()..query.period.start;
+        windows.push(self.read_summaries(&people, |history| {
+            Vec::from_iter(restore_history(history, earlier.start, query, labels))
+        })?);
+        if people.is_empty() || earlier.is_empty() {
+            return Ok(windows);
+        }
+        if !query.is_by_order || query.groups_by_first_visit {
+            windows.push(self.read_first_visits(&mut people, query, labels)?);
+        }
+        if !people.is_empty() {
+            windows.extend(self.read_as(Reading::Sales, &[earlier], |window| {
+                read_window(window, query, labels, Some(&people), bins)
+            })?);
+        }
+        Ok(windows)
+    }
+
+    /// Returns a record for the first visit of each person who came before the period. It removes the people whose
+    /// earlier purchases cannot matter.
+    fn read_first_visits(
+        &self,
+        people: &mut IdSet<u64>,
+        query: &CohortQuery<'_>,
+        labels: &Labels<'_, String>,
+    ) -> Result<WindowRecords<CohortVisit>, ScanError> {
+        let (links, zone) = (self.user_links()?, self.source.scan.view.zone());
+        let index = VisitIndex::load(self.source.scan, &links, || Ok(people.clone()))?;
+        let grouping = query
+            .grouping
+            .as_ref()
+            .filter(|_| query.groups_by_first_visit);
+        let mut records = WindowRecords::new();
+        people.retain(|&person| {
+            let (mut first, mut may_have_bought) = (None, query.is_by_order);
+            for visitor in links.visitors_of(person).chain([person]) {
+                index.for_each_visit(visitor, |visit, source| {
+                    let run = visit.run();
+                    let first_visit_end_ms = || zone.hour_of(UnixMillis(run.0)).0 + DAY_MS;
+                    if run.1 >= query.period.start && first_visit_end_ms() > query.period.start {
+                        return;
+                    }
+                    may_have_bought = true;
+                    let is_own = links.user_at(visitor, run).unwrap_or(visitor) == person
+                        || links.users_during(visitor, run).any(|user| user == person);
+                    let found = (
+                        run.0,
+                        visitor,
+                        visit.has(IndexedVisit::CONTINUES_RUN),
+                        source,
+                    );
+                    if is_own
+                        && visit.has(IndexedVisit::ATTENDED)
+                        && first.is_none_or(|first| found < first)
+                    {
+                        first = Some(found);
+                    }
+                });
+            }
+            let Some((start_ms, visitor, _, source)) = first else {
+                return may_have_bought;
+            };
+            let record = CohortVisit {
+                is_attended: true,
+                is_identified: true,
+                is_in_scope: false,
+                groups: grouping
+                    .map(|it| labels.number((it.label)(source)))
+                    .into_iter()
+                    .collect(),
+                purchases: Box::default(),
+            };
+            // The record with the visit's purchases has the visit's own key, and must not be taken for a repeat.
+            records.push(
+                person,
+                VisitKey {
+                    start_ms: start_ms - 1,
+                    visitor,
+                },
+                record,
+                0,
+            );
+            query.is_by_order
+        });
+        Ok(records.finish(self))
+    }
 }
 
 fn read_window(
@@ -156,6 +246,7 @@ fn read_window(
     query: &CohortQuery<'_>,
     labels: &Labels<'_, String>,
     people: Option<&IdSet<u64>>,
+    bins: &Range<usize>,
 ) -> Result<WindowRecords<CohortVisit>, ScanError> {
     let mut scope = EventMatcher::for_scope(window);
     let mut reader = ConversionReader::new(window, &Filter::purchases());
@@ -168,10 +259,15 @@ fn read_window(
             .grouping
             .as_ref()
             .is_some_and(|it| it.field.is_event_field());
-    let (mut kept, mut events) = (WindowRecords::new(), Vec::new());
+    let (mut kept, mut events) = (WindowRecords::in_bins(bins.clone()), Vec::new());
     window.for_each_visit(|visit| {
         let person = visit.person();
-        if people.is_some_and(|people| !people.contains(&person)) && !visit.is_on_shared_device() {
+        // The period's own windows have all events of a visit that reaches into it.
+        let is_skipped = |people: &IdSet<u64>| {
+            visit.end_ms() >= query.period.start
+                || !people.contains(&person) && !visit.is_on_shared_device()
+        };
+        if people.is_some_and(is_skipped) {
             return Ok(());
         }
         let purchases = reader.read(visit, &(i64::MIN..query.period.end))?;

@@ -53,7 +53,7 @@ impl Analyzer<'_> {
         links: &UserLinks,
         before_ms: i64,
     ) -> Result<Vec<Summary>, ScanError> {
-        let (view, rows) = (self.source.view, self.source.rows);
+        let (view, rows) = (self.source.scan.view, self.source.scan.rows);
         let (mut stored, mut histories) = (BTreeMap::new(), BTreeMap::new());
         view.for_each_history(rows, &mut |summary, history| {
             stored.insert((summary.visitor, history.user), summary.clone());
@@ -101,7 +101,7 @@ impl Analyzer<'_> {
         links: &UserLinks,
         before_ms: i64,
     ) -> Result<LastActivity, ScanError> {
-        let (view, rows) = (self.source.view, self.source.rows);
+        let (view, rows) = (self.source.scan.view, self.source.scan.rows);
         let (mut active, mut earlier) = (LastActivity::default(), Vec::<(u64, VisitorLink)>::new());
         view.for_each_user(rows, &mut |user, own_links| {
             for link in own_links {

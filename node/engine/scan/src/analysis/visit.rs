@@ -8,10 +8,9 @@ use ringtail_analytics::{
 };
 
 use crate::{
-    ScanError, SiteVisits, UserLinks,
-    people::has_lasting_id,
+    ScanError, UserLinks,
     refs::{EventRef, ValueRef, VisitRef},
-    site_visits::row_error_for,
+    site_visits::{SiteVisits, row_error_for},
     whole_visits::SegmentRef,
 };
 
@@ -88,11 +87,8 @@ impl<'v, 'w> Visit<'v, 'w> {
 
     /// Makes the history fields available.
     pub(super) fn find_history(&mut self) {
-        if let Some((people, first)) = self.visits.people.as_ref().zip(self.segments.first()) {
-            self.attributes.history = ValueRef {
-                block: self.blocks().len() as u32 - 1,
-                id: people.history(first.segment),
-            };
+        if let Some(first) = self.segments.first() {
+            self.attributes.history = self.visits.history(first.segment);
         }
     }
 
@@ -117,7 +113,10 @@ impl<'v, 'w> Visit<'v, 'w> {
     pub(super) fn sharing_users(&self) -> Vec<u64> {
         let shared = self.links_if_shared().zip(self.segments.first());
         shared.map_or_else(Vec::new, |(links, first)| {
-            links.users_during(first.segment).chain(self.user).collect()
+            links
+                .users_during(self.key.visitor, first.segment.run)
+                .chain(self.user)
+                .collect()
         })
     }
 
@@ -146,10 +145,18 @@ impl<'v, 'w> Visit<'v, 'w> {
 
     /// Returns whether the person can be recognized on another day. It needs the events' details.
     pub(super) fn is_identified(&self) -> bool {
+        self.has_lasting_id() || self.user.is_some()
+    }
+
+    /// Returns whether the sender chose the visitor id. It needs the events' details.
+    pub(super) fn has_lasting_id(&self) -> bool {
         self.segments
             .iter()
-            .any(|it| has_lasting_id(it.block, it.segment))
-            || self.user.is_some()
+            .any(|SegmentRef { block, segment, .. }| {
+                let ids = block.segment_values(EventColumn::Details, segment);
+                let mut details = ids.filter_map(|id| block.values()?.details(id));
+                details.any(|details| details.values_of(HitKind::LASTING).next().is_some())
+            })
     }
 
     /// Decompresses all columns that describe the visit's events.

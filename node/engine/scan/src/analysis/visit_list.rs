@@ -6,7 +6,7 @@ use std::{
 };
 
 use ringtail_analytics::{
-    ItemField,
+    HOUR_MS, ItemField,
     block::{EventColumn, HitKind, item_field, key_of},
 };
 use ringtail_proto::CurrencyCode;
@@ -158,8 +158,7 @@ impl Analyzer<'_> {
             .selected
             .get(end.saturating_sub(query.limit)..end)
             .unwrap_or_default();
-        let neighbours =
-            page.chunk_by(|one, other| other.start_ms - one.start_ms < self.source.window_ms / 8);
+        let neighbours = page.chunk_by(|one, other| other.start_ms - one.start_ms < HOUR_MS);
         let ranges: Vec<_> = neighbours
             .filter_map(|keys| Some(keys.first()?.start_ms..keys.last()?.start_ms + 1))
             .collect();

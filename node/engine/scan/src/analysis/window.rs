@@ -1,15 +1,15 @@
 //! The visits that start in one part of a period.
 
-use std::{ops::Range, sync::atomic::Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
 
 use ringtail_analytics::block::{BlockSegment, ColumnSet};
 
 use super::{analyzer::Analyzer, visit::Visit};
 use crate::{
-    Field, Filter, ScanError, ScanQuery, SiteVisits,
-    fold::ScanFold,
+    Field, Filter, ScanError, ScanQuery,
+    fold::{ScanFold, Tallies},
     goals::GoalMatcher,
-    site_visits::row_error_for,
+    site_visits::{SiteVisits, row_error_for},
     whole_visits::{SegmentLocation, SegmentRef, for_each_visit},
 };
 
@@ -20,9 +20,6 @@ const VISITS_PER_CHECK: u64 = 256;
 pub(super) struct Window<'a> {
     pub(super) analyzer: &'a Analyzer<'a>,
     pub(super) visits: &'a SiteVisits,
-    pub(super) range: Range<i64>,
-    /// Whether the window also takes the visits that started before it.
-    is_first: bool,
     /// Whether unlisted events affect the result.
     pub(super) is_in_period: bool,
     /// The number of skipped visits that have only engagement events.
@@ -32,12 +29,7 @@ pub(super) struct Window<'a> {
 }
 
 impl<'a> Window<'a> {
-    pub(super) const fn new(
-        analyzer: &'a Analyzer<'a>,
-        visits: &'a SiteVisits,
-        range: Range<i64>,
-        is_first: bool,
-    ) -> Self {
+    pub(super) const fn new(analyzer: &'a Analyzer<'a>, visits: &'a SiteVisits) -> Self {
         let needs = ScanQuery {
             filter: Filter::everything(),
             group_by: Vec::new(),
@@ -48,8 +40,7 @@ impl<'a> Window<'a> {
         Self {
             analyzer,
             visits,
-            range,
-            is_first,
+
             is_in_period: false,
             empty_visits: 0,
             needs,
@@ -58,6 +49,11 @@ impl<'a> Window<'a> {
 
     pub(super) fn require_fields(&mut self, fields: &[Field]) {
         self.needs.group_by.extend_from_slice(fields);
+    }
+
+    /// Requires the properties, the revenue and the extras of events, which one column holds.
+    pub(super) fn require_details(&mut self) {
+        self.require_fields(&[Field::Revenue]);
     }
 
     pub(super) fn require_filter(&mut self, filter: &Filter) {
@@ -71,11 +67,16 @@ impl<'a> Window<'a> {
     {
         self.require_filter(&query.filter);
         self.needs.measures.extend(&query.measures);
-        ScanFold::new(query, self.visits, self.analyzer.source.is_cancelled)
+        ScanFold::resume(
+            query,
+            self.visits,
+            self.analyzer.source.scan.is_cancelled,
+            Tallies::new(query),
+        )
     }
 
     pub(super) fn goal_matcher(&self) -> GoalMatcher {
-        GoalMatcher::new(&self.analyzer.source.view.settings().goals)
+        GoalMatcher::new(&self.analyzer.source.scan.view.settings().goals)
     }
 
     /// Calls `each` for every visit, in no particular order.
@@ -83,7 +84,7 @@ impl<'a> Window<'a> {
         &mut self,
         mut each: impl FnMut(&Visit<'_, 'a>) -> Result<(), ScanError>,
     ) -> Result<(), ScanError> {
-        let mut columns = self.needs.columns(&self.range);
+        let mut columns = self.needs.columns(&self.visits.range);
         columns.add_times();
         let needs = |predicate: fn(&Field) -> bool| self.needs.group_by.iter().any(predicate);
         let (with_entry, with_exit) = (
@@ -98,7 +99,7 @@ impl<'a> Window<'a> {
         let mut is_unpacked = vec![false; self.visits.blocks.len()];
         let (mut seen, mut empty) = (0, 0);
         self.assemble_visits(|segments, user| {
-            if !self.owns(segments) {
+            if !self.visits.owns(segments) {
                 return Ok(());
             }
             seen += 1;
@@ -155,8 +156,7 @@ impl<'a> Window<'a> {
             users.clear();
             users.extend(block.segments().iter().map(user_of));
             for ((number, segment), user) in (0..).zip(block.segments()).zip(&users) {
-                let overlaps = segment.run.0 < self.range.end && segment.run.1 >= self.range.start;
-                if !overlaps || !self.visits.is_current(index, segment) {
+                if !self.visits.is_needed(index, segment) {
                     continue;
                 }
                 if segment.has_whole_run() {
@@ -184,18 +184,6 @@ impl<'a> Window<'a> {
         Ok(())
     }
 
-    fn owns(&self, segments: &[SegmentRef<'_>]) -> bool {
-        let Some((first, last)) = segments.first().zip(segments.last()) else {
-            return false;
-        };
-        let (first_ms, last_ms) = (
-            first.time_ms(first.segment.first),
-            last.time_ms(last.segment.last),
-        );
-        first_ms < self.range.end
-            && self.range.start <= if self.is_first { last_ms } else { first_ms }
-    }
-
     /// Counts a segment's unlisted events. Fails if they were stored before event lists existed.
     fn count_unlisted(&self, segment: &SegmentRef<'_>) -> Result<(), ScanError> {
         let Some(unlisted) = segment.unlisted().filter(|_| self.is_in_period) else {
@@ -205,7 +193,7 @@ impl<'a> Window<'a> {
             .unlisted_events
             .fetch_add(unlisted.totals.events.into(), Relaxed);
         match unlisted.legacy_hour {
-            Some(_) if segment.time_ms(segment.segment.last) >= self.range.start => {
+            Some(_) if segment.time_ms(segment.segment.last) >= self.visits.range.start => {
                 Err(ScanError::OnlyTotals)
             }
             _ => Ok(()),

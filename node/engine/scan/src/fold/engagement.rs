@@ -73,7 +73,7 @@ impl ScanFold<'_> {
                 let row_key = (sample.bucket, *group);
                 let is_new_engaged_visit =
                     sample.engaged_ms > 0 && !engaged_rows.contains(&row_key);
-                if let Some(row) = self.rows.extra(sample.bucket, *group) {
+                if let Some(row) = self.tallies.rows.extra(sample.bucket, *group) {
                     row.cell.engaged_ms += u64::from(sample.engaged_ms);
                     row.engaged_time_visits += u64::from(is_new_engaged_visit);
                 }
@@ -92,7 +92,7 @@ impl ScanFold<'_> {
             let has_group =
                 |view: &&ViewedPage| view.groups.iter().flatten().any(|it| *it == group);
             let first = views.iter().find(has_group).and_then(|view| view.bucket);
-            if let Some(row) = self.rows.extra(first, group) {
+            if let Some(row) = self.tallies.rows.extra(first, group) {
                 row.cell.scroll_sum += u64::from(depth - 1);
                 row.cell.scroll_count += 1;
             }
@@ -117,14 +117,14 @@ impl ScanFold<'_> {
             .flat_map(|segment| segment.events().map(move |events| (segment, events)));
         for ((segment, events), (_, passing)) in all.zip(&passing) {
             let times = EventTimes::new(segment, self.is_split(segment));
-            let hour = self.rows.bucket(segment.time_ms(0));
+            let hour = self.tallies.rows.bucket(segment.time_ms(0));
             for position in events.positions() {
                 let page = self.page_id(segment, position, segments);
                 if pages.as_ref().is_some_and(|pages| !pages.contains(&page)) {
                     continue;
                 }
                 let bucket = match times.get(position) {
-                    Some(time_ms) => self.rows.bucket(time_ms),
+                    Some(time_ms) => self.tallies.rows.bucket(time_ms),
                     None => hour,
                 };
                 let event = EventRef::at(events.block, position);

@@ -58,7 +58,7 @@ impl ScanFold<'_> {
         else {
             return;
         };
-        let bucket = self.rows.bucket(visit.first_ms);
+        let bucket = self.tallies.rows.bucket(visit.first_ms);
         if bucket.is_none() {
             return;
         }
@@ -71,7 +71,7 @@ impl ScanFold<'_> {
         let totals = totals(visit, segments, with_engaged);
         let is_engaged = totals.is_engaged || with_engaged && self.meets_goal(segments);
         for group in self.groups(visit, &EventRef::placeholder(Some(visit.entry))) {
-            if let Some(row) = self.rows.extra(bucket, group) {
+            if let Some(row) = self.tallies.rows.extra(bucket, group) {
                 row.cell.add_entrance(&VisitTotals {
                     is_bounce: totals.is_bounce && enters,
                     is_engaged,

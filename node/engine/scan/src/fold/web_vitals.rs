@@ -57,13 +57,15 @@ impl ScanFold<'_> {
                     continue;
                 }
                 let bucket = self
+                    .tallies
                     .rows
                     .bucket(times.get(position).unwrap_or(times.hour_ms));
-                for group in self
-                    .groups
-                    .for_event(visit, &event, &mut self.goals, self.blocks)
+                for group in
+                    self.tallies
+                        .groups
+                        .for_event(visit, &event, &mut self.goals, self.blocks)
                 {
-                    let rows = self.rows.extra(bucket, group).into_iter();
+                    let rows = self.tallies.rows.extra(bucket, group).into_iter();
                     for (all, sample) in rows.flat_map(|row| &mut row.vitals.0).zip(samples) {
                         all.extend(sample);
                     }

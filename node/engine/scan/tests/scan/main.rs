@@ -5,6 +5,8 @@
 
 mod queries;
 mod range_versions;
+mod sources;
 #[allow(dead_code, reason = "the tests of ringtail-analytics use the rest")]
 #[path = "../../../analytics/tests/analytics/state/support/mod.rs"]
 mod support;
+mod windows;

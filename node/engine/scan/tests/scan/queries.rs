@@ -4,18 +4,16 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Range,
-    sync::Arc,
 };
 
-use bytes::Bytes;
 use proptest::prelude::*;
-use ringtail_analytics::{Dimension, StateError, block::VisitBlock};
+use ringtail_analytics::Dimension;
 use ringtail_proto::{HourStart, SiteRow, Text, UnixMillis};
 use ringtail_scan::{
-    Field, Filter, Matcher, Measure, ReadHours, Scan, ScanError, ScanLimits, ScanQuery, ScanResult,
-    Shard, SiteVisits, StoredHoursKey,
+    Field, Filter, Matcher, Measure, Scan, ScanCache, ScanError, ScanQuery, ScanResult,
 };
 
+use crate::sources::{cache, on_two_threads, source};
 use crate::support::{
     HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings,
     traffic::{arrival, arrive_at, busy_hour, hit, with_unique_ids},
@@ -36,56 +34,24 @@ fn plan() -> Field {
     Field::Property(Text::from_static("plan"))
 }
 
-/// Decodes rows and joins their hours.
-struct JoiningReader;
-
-impl ReadHours for JoiningReader {
-    fn row(&self, _: SiteRow, bytes: &Bytes) -> Result<Arc<VisitBlock>, StateError> {
-        Ok(Arc::new(VisitBlock::decode(bytes).unwrap()))
+/// Runs a query twice, and asserts that the results are equal. With one thread, the second run joins the hours. With several,
+/// each hour is a window.
+pub fn run_query(site: &TestSite, query: &ScanQuery, threads: usize) -> ScanResult {
+    let (view, cache) = (site.state().view(), cache());
+    let mut source = source(&view, &site.rows, &cache);
+    let first = Scan::new(query).run(&source).unwrap();
+    if threads > 1 {
+        (source.limits.window_bytes, source.run_on_threads) = (1, &on_two_threads);
     }
-
-    fn joined(
-        &self,
-        _: StoredHoursKey,
-        join: &mut dyn FnMut() -> Result<Option<Arc<VisitBlock>>, StateError>,
-    ) -> Result<Option<Arc<VisitBlock>>, StateError> {
-        join()
-    }
+    assert_eq!(text(&Scan::new(query).run(&source).unwrap()), text(&first));
+    first
 }
 
-/// Runs a query on joined and on separate hours, and asserts that the results are equal.
-fn run_query(site: &TestSite, query: &ScanQuery, threads: usize) -> ScanResult {
-    let joined = run_query_with(site, query, threads, &JoiningReader);
-    let separate = |row: SiteRow, bytes: &Bytes| JoiningReader.row(row, bytes);
-    let separate = run_query_with(site, query, threads, &separate);
-    assert_eq!(text(&joined), text(&separate));
-    joined
-}
-
-fn text(result: &ScanResult) -> String {
+pub fn text(result: &ScanResult) -> String {
     let mut rows: Vec<String> = result.rows.iter().map(|row| format!("{row:?}")).collect();
     rows.sort();
     let unlisted = (result.unlisted_events, result.last_unlisted_hour);
     format!("{unlisted:?} {rows:#?}")
-}
-
-fn run_query_with(
-    site: &TestSite,
-    query: &ScanQuery,
-    threads: usize,
-    read: &dyn ReadHours,
-) -> ScanResult {
-    let view = site.state().view();
-    let range = (query.buckets[0].start, query.buckets.last().unwrap().end);
-    let visits = SiteVisits::load(&view, range, &site.rows, read, usize::MAX);
-    let visits = visits.unwrap().unwrap();
-    let limits = ScanLimits {
-        rows_max: usize::MAX,
-        is_cancelled: &|| false,
-    };
-    let scan = Scan::new(&visits, query);
-    let shards = Shard::all(threads).map(|shard| scan.count(shard, &limits).unwrap());
-    ScanResult::merge(shards.collect(), &limits).unwrap()
 }
 
 /// Maps bucket and values to events, page views, visits and visitors.
@@ -347,16 +313,13 @@ fn busy_hour_gives_the_same_result_from_memory_and_the_store() {
     site.apply(&[view(999, MONDAY + 60 * HOUR, "/")]);
     site.checkpoint();
     site.restart();
-    let row = &site.rows[&SiteRow::Rows(HourStart(MONDAY))];
-    // Share one block among all queries, as a cache would.
-    let block = Arc::new(VisitBlock::decode(row).unwrap());
-    let cached = |_: SiteRow, _: &Bytes| Ok(Arc::clone(&block));
+    // The queries share one cached block.
+    let (state, cache) = (site.state().view(), ScanCache::new(1 << 30, 1 << 30));
+    let mut cached = source(&state, &site.rows, &cache);
+    cached.limits.window_bytes = 1;
     for (query, expect) in queries.iter().zip(&in_memory) {
         assert_eq!(text(&run_query(&site, query, 2)), text(expect));
-        assert_eq!(
-            text(&run_query_with(&site, query, 1, &cached)),
-            text(expect)
-        );
+        assert_eq!(text(&Scan::new(query).run(&cached).unwrap()), text(expect));
     }
 }
 
@@ -368,19 +331,21 @@ fn scan_stops_at_each_of_its_limits() {
         view(2, MONDAY, "/docs/a"),
     ]));
     let (state, query) = (site.state().view(), query_by_page(Filter::everything()));
-    let range = (UnixMillis(DAYS.start), UnixMillis(DAYS.end));
-    let load =
-        |bytes_max| SiteVisits::load(&state, range, &site.rows, &JoiningReader, bytes_max).unwrap();
-    assert!(load(1).is_none());
-    let visits = load(1 << 20).unwrap();
-    let count = |rows_max, is_cancelled: bool| {
-        let limits = ScanLimits {
-            rows_max,
-            is_cancelled: &|| is_cancelled,
-        };
-        Scan::new(&visits, &query).count(Shard::WHOLE, &limits)
+    let count = |bytes_max, rows_max, is_cancelled: bool| {
+        let (cache, is_cancelled) = (ScanCache::new(0, bytes_max), || is_cancelled);
+        let mut source = source(&state, &site.rows, &cache);
+        (source.limits.rows_max, source.is_cancelled) = (rows_max, &is_cancelled);
+        let rows = Scan::new(&query)
+            .run(&source)
+            .map(|result| result.rows.len());
+        assert_eq!(cache.release_unused(), 0);
+        rows
     };
-    assert_eq!(count(2, false).unwrap().rows.len(), 2);
-    assert!(matches!(count(1, false), Err(ScanError::TooManyRows)));
-    assert!(matches!(count(2, true), Err(ScanError::Cancelled)));
+    assert!(matches!(count(1 << 20, 2, false), Ok(2)));
+    assert!(matches!(count(1, 2, false), Err(ScanError::TooManyEvents)));
+    assert!(matches!(
+        count(1 << 20, 1, false),
+        Err(ScanError::TooManyRows)
+    ));
+    assert!(matches!(count(1 << 20, 2, true), Err(ScanError::Cancelled)));
 }

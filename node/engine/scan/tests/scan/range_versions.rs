@@ -1,13 +1,13 @@
 //! Tests that a range's version is a safe cache key: two different results must never have the same version.
 
-use std::{collections::HashMap, sync::Arc};
+use std::collections::HashMap;
 
-use bytes::Bytes;
 use proptest::prelude::*;
-use ringtail_analytics::{Dimension, block::VisitBlock};
-use ringtail_proto::{SiteRow, UnixMillis};
-use ringtail_scan::{Field, Filter, Measure, Scan, ScanLimits, ScanQuery, Shard, SiteVisits};
+use ringtail_analytics::Dimension;
+use ringtail_proto::UnixMillis;
+use ringtail_scan::{Field, Filter, Measure, Scan, ScanQuery};
 
+use crate::sources::{cache, source};
 use crate::support::{
     HOUR, MONDAY, TestSite, keeping_sources,
     traffic::{arrival, hit, with_unique_ids},
@@ -44,15 +44,8 @@ fn query_rows(site: &TestSite, [from, to]: [UnixMillis; 2]) -> Vec<String> {
         goals: Vec::new(),
         measures: vec![Measure::WholeVisits, Measure::Engagement, Measure::Revenue],
     };
-    let read = |_: SiteRow, bytes: &Bytes| Ok(Arc::new(VisitBlock::decode(bytes).unwrap()));
-    let visits = SiteVisits::load(&view, (from, to), &site.rows, &read, usize::MAX).unwrap();
-    let visits = visits.unwrap();
-    let limits = ScanLimits {
-        rows_max: usize::MAX,
-        is_cancelled: &|| false,
-    };
-    let result = Scan::new(&visits, &query)
-        .count(Shard::WHOLE, &limits)
+    let result = Scan::new(&query)
+        .run(&source(&view, &site.rows, &cache()))
         .unwrap();
     let mut rows: Vec<String> = result.rows.iter().map(|row| format!("{row:?}")).collect();
     rows.sort();

@@ -18,13 +18,7 @@ use crate::{
 
 /// The links that a scan has loaded. None are evicted, so that all rows of a site see the same links.
 #[derive(Default)]
-pub(super) struct UserLinksCache(Mutex<LoadedLinks>);
-
-#[derive(Default)]
-struct LoadedLinks {
-    by_site: HashMap<SiteId, Arc<UserLinks>>,
-    bytes: usize,
-}
+pub(super) struct UserLinksCache(Mutex<HashMap<SiteId, Arc<UserLinks>>>);
 
 impl GroupScan {
     /// Returns the person of each row. `keys` holds the sites, by which the rows are sorted, the visitors and the times.
@@ -68,16 +62,16 @@ impl GroupScan {
 
     async fn load_user_links(&self, site: SiteId) -> Result<Arc<UserLinks>> {
         let mut loaded = self.user_links.0.lock().await;
-        if let Some(links) = loaded.by_site.get(&site) {
+        if let Some(links) = loaded.get(&site) {
             return Ok(Arc::clone(links));
         }
-        let bytes_max = UserLinks::BYTES_MAX.saturating_sub(loaded.bytes);
+        let memory = Arc::clone(&self.scanner.ring.memory);
         let snapshot = self.snapshot(site).await?;
         // Dropping this future drops `alive`, which cancels the loading.
         let alive = Arc::new(());
         let weak_alive = Arc::downgrade(&alive);
         let links = spawn_blocking(move || {
-            UserLinks::load(&snapshot.view, &snapshot.reader, bytes_max, &|| {
+            UserLinks::load(&snapshot.view, &snapshot.reader, &memory, &|| {
                 weak_alive.strong_count() == 0
             })
         });
@@ -87,8 +81,8 @@ impl GroupScan {
                 "there are too many users for the column person; omit it or select fewer sites";
             return Err(SqlErrorKind::Memory.error(message));
         };
-        loaded.bytes += links.memory_bytes();
-        loaded.by_site.insert(site, Arc::clone(&links));
+
+        loaded.insert(site, Arc::clone(&links));
         Ok(links)
     }
 }

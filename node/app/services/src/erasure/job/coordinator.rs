@@ -152,12 +152,12 @@ impl ErasureJob {
         mut known: Vec<&Erasure>,
     ) -> Result<(), ErasureError> {
         let (site, metadata_view) = (site_record.id, self.metadata.view());
-        let uses_event_lists = metadata_view.has_feature(Feature::EventLists);
-        let redacted = match redacted_rules(generation_set, &known, uses_event_lists) {
+        let has_feature = |feature| metadata_view.has_feature(feature);
+        let redacted = match redacted_rules(generation_set, &known, has_feature) {
             // The rules may still have capacity for one of the subjects.
             Err(_) if known.len() > 1 => {
                 known.truncate(1);
-                redacted_rules(generation_set, &known, uses_event_lists)
+                redacted_rules(generation_set, &known, has_feature)
             }
             redacted => redacted,
         };
@@ -257,18 +257,20 @@ impl ErasureJob {
     }
 }
 
-/// Returns the rules of a site's generations with exclusions for the subjects of `erasures` added.
+/// Returns the rules of a site's generations with exclusions for the subjects of `erasures` added. The rules store as
+/// much of each event as `has_feature` allows.
 pub(crate) fn redacted_rules(
     generation_set: Option<&SiteGenerationSet>,
     erasures: &[&Erasure],
-    uses_event_lists: bool,
+    has_feature: impl Fn(Feature) -> bool,
 ) -> Result<RedactedRules, RuleSetError> {
     let with_exclusions = |rules: &[u8]| {
         let mut rules = RuleSet::decode_or_default(rules)?;
         for exclusion in erasures.iter().flat_map(|erasure| exclusions(erasure)) {
             rules.exclude(exclusion);
         }
-        rules.uses_event_lists |= uses_event_lists;
+        rules.uses_event_lists |= has_feature(Feature::EventLists);
+        rules.keeps_many_values |= has_feature(Feature::ManyValues);
         rules.encode()
     };
     let serving = generation_set.map(|generation_set| &generation_set.serving);

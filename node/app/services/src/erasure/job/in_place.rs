@@ -104,7 +104,7 @@ impl ErasureJob {
             return Err(PlanError::Unsupported("an import is undone").into());
         }
         self.check_supported(site, generations).await?;
-        let redacted = redacted_rules(generations, erasures, false).map_err(PlanError::from)?;
+        let redacted = redacted_rules(generations, erasures, |_| false).map_err(PlanError::from)?;
         let serving = SiteGeneration {
             site: site.id,
             generation: Generation(redacted.serving),

@@ -28,7 +28,7 @@ use crate::{
     ledger::{LedgerErasure, LedgerKeys, key_of, spellings},
     rows::minute::minute_number,
     state::{
-        BatchTables, duplicates::IdMarkers, effective_time, event_fields::EventFields,
+        BatchTables, duplicates::markers_of, effective_time, event_fields::EventFields,
         hot_runs::HotRuns,
     },
     visit::{event_run::EventRun, hit_sum::HitKind},
@@ -237,10 +237,7 @@ impl Excerpt {
         if is_import {
             self.erased_ids.add_line(id, event, leader_time)
         } else {
-            let flags = EventFlags(event.flags);
-            let markers = (flags.has_keyed_id() || flags.has_keyless_id())
-                .then(|| IdMarkers::of(fields).all());
-            for id in markers.into_iter().flatten().chain([id]) {
+            for id in markers_of(fields).chain([id]) {
                 self.erased_ids.add_event(id, event, leader_time);
             }
         }

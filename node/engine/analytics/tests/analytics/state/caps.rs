@@ -1,7 +1,8 @@
 //! Tests that many distinct values neither exhaust memory nor disappear: the remainder is visible and totals stay
 //! exact.
 
-use ringtail_analytics::Dimension;
+use ringtail_analytics::{Dimension, has_capped_hours};
+use ringtail_proto::EventFlags;
 
 use super::support::{HOUR, Hit, MINUTE, MONDAY, TestSite, settings, view};
 
@@ -211,4 +212,25 @@ fn a_flood_of_late_events_is_merged_before_it_grows_without_bound() {
     site.checkpoint();
     assert_eq!(site.total(|cell| cell.pageviews), limit + 1);
     assert_eq!(site.total(|cell| cell.visits), 501);
+}
+
+#[test]
+fn a_raised_limit_outlasts_a_restart_and_capped_hours_are_found() {
+    for (flags, is_capped) in [(0, true), (EventFlags::MANY_VALUES, false)] {
+        let mut site = TestSite::with_settings(settings(30));
+        site.apply(&[
+            view(1, MONDAY, "/"),
+            Hit {
+                flags,
+                ..view(2, MONDAY + 6 * HOUR, "/")
+            },
+        ]);
+        site.checkpoint();
+        site.restart();
+        let hits = (0..10_001_u64)
+            .map(|n| view(n / 20, MONDAY + n as i64, "/").with_property("plan", &n.to_string()));
+        site.apply_at(MONDAY + 6 * HOUR, &Vec::from_iter(hits));
+        site.checkpoint();
+        assert_eq!(has_capped_hours(&site.rows).unwrap(), is_capped);
+    }
 }

@@ -173,3 +173,24 @@ fn an_event_without_a_key_hides_one_with_a_key_only_by_stating_the_same() {
         }
     }
 }
+
+#[test]
+fn a_retry_with_a_key_counts_once_whenever_its_id_was_guessed() {
+    let keyed = numbered(EventFlags::KEYED_ID, "sale", Some(50), None);
+    let mut guess = Hit {
+        time: 0,
+        ..numbered(EventFlags::KEYLESS_ID, "sale", None, None)
+    };
+    guess.flags &= !EventFlags::OWN_TIME;
+    for arrivals in [
+        [(0, &guess), (73, &keyed), (75, &keyed)],
+        [(0, &keyed), (96, &guess), (120, &keyed)],
+    ] {
+        let mut site = TestSite::with_settings(settings(30));
+        for (hours, hit) in arrivals {
+            site.apply_at(MONDAY + hours * HOUR, std::slice::from_ref(hit));
+        }
+        site.checkpoint();
+        assert_eq!(site.total(|cell| cell.events), 2, "{arrivals:?}");
+    }
+}

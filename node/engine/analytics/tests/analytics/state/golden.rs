@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use ringtail_analytics::Dimension;
-use ringtail_proto::{HourStart, SiteRow, UnixMillis, stored::site_command::Change};
+use ringtail_proto::{EventFlags, HourStart, SiteRow, UnixMillis, stored::site_command::Change};
 
 use super::support::{
     HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings, traffic::busy_hour, view,
@@ -150,4 +150,24 @@ fn the_golden_site_rows_load() {
         assert_eq!(loaded.hash(), expect.hash(), "{name}");
         assert_eq!(loaded.state().index(), expect.state().index(), "{name}");
     }
+}
+
+#[test]
+fn rows_of_level_11_match_the_golden_files() {
+    let mut site = TestSite::with_settings(settings(30));
+    let flags = EventFlags::MANY_VALUES | EventFlags::GUESSED_IDS | EventFlags::KEYLESS_ID;
+    site.apply(
+        &[
+            custom(1, MONDAY, "signup").with_property("plan", "pro"),
+            custom(1, MONDAY, "sale").with_revenue(5, "EUR"),
+        ]
+        .map(|hit| Hit { flags, ..hit }),
+    );
+    site.checkpoint();
+    check("site_row_v7.bin", &site.rows[&SiteRow::Site]);
+    let ids = site
+        .rows
+        .iter()
+        .find(|(row, _)| matches!(row, SiteRow::Ids(..)));
+    check("id_markers.bin", ids.unwrap().1);
 }

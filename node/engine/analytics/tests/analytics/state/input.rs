@@ -144,7 +144,7 @@ fn corrupt_and_newer_rows_are_rejected_with_a_reason() {
             StateError::Row {
                 source: RowError::Newer {
                     found: 200,
-                    known: 6
+                    known: 7
                 },
                 ..
             }

@@ -65,6 +65,7 @@ fn full() -> RuleSet {
         uses_event_lists: false,
         uses_order_records: false,
         uses_keyed_orders: false,
+        keeps_many_values: false,
         exclusions: vec![
             Exclusion {
                 subject: ExclusionSubject::visitor(VisitorId(17)),
@@ -97,6 +98,16 @@ fn rule_set_round_trips_and_matches_the_golden_file() {
         let bytes = rules.encode().unwrap();
         assert_eq!((bytes[0], RuleSet::decode(&bytes)), (version, Ok(rules)));
     }
+    for (uses_order_records, uses_keyed_orders) in [(false, false), (true, false), (true, true)] {
+        let rules = RuleSet {
+            keeps_many_values: true,
+            uses_order_records,
+            uses_keyed_orders,
+            ..full()
+        };
+        let bytes = rules.encode().unwrap();
+        assert_eq!((bytes[0], RuleSet::decode(&bytes)), (6, Ok(rules)));
+    }
     let empty = RuleSet::default().encode().unwrap();
     assert_eq!(RuleSet::decode(&empty).unwrap(), RuleSet::default());
 }
@@ -112,8 +123,8 @@ fn invalid_bytes_are_rejected() {
         RuleSet::decode(&longer),
         Err(RuleSetError::Malformed { .. })
     ));
-    let newer = RuleSet::decode(&[&[6], &bytes[1..]].concat()).unwrap_err();
-    assert_eq!(newer, RuleSetError::Newer { found: 6, known: 5 });
+    let newer = RuleSet::decode(&[&[7], &bytes[1..]].concat()).unwrap_err();
+    assert_eq!(newer, RuleSetError::Newer { found: 7, known: 6 });
     assert!(CompiledRules::decode(&bytes).unwrap().is_some());
     assert!(
         CompiledRules::decode(&[]).unwrap().is_none(),

@@ -76,9 +76,16 @@ impl Observations {
             .map(|(code, _)| *code);
         let currency = query.currency.or(reporting).or(most_common);
         let observe = |windows: Vec<WindowRecords<ObservedVisit>>| {
-            analyzer.fold_people(&windows, |all, visits| {
-                add_visitor(all, visits, query.metric.shape, currency)
-            })
+            let mut parts: Vec<Vec<Observation>> = analyzer
+                .fold_people(&windows, |all, visits| {
+                    add_visitor(all, visits, query.metric.shape, currency)
+                })?;
+            analyzer.release_records(windows);
+            for part in &mut parts {
+                part.shrink_to_fit();
+                analyzer.track_memory(size_of_val(part.as_slice()));
+            }
+            Ok::<_, ScanError>(parts)
         };
         let mut periods: Vec<_> = visits.into_iter().map(observe).collect::<Result<_, _>>()?;
         let history = query

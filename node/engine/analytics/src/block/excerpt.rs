@@ -1,0 +1,189 @@
+//! Excerpts: blocks with a small part of the visits of several hours, and with a dictionary of their own.
+
+use std::{ops::Range, sync::OnceLock};
+
+use hashbrown::HashSet;
+
+use super::{
+    unlisted::UnlistedEvents,
+    visit_block::{BlockSegment, BlockValues, ColumnSet, VisitBlock},
+};
+use crate::{
+    HOUR_MS, RowError,
+    rows::{
+        columns::{PackedColumn, decode_id},
+        event_columns::EventColumn,
+        joined_values::{JoinedValues, ValueCopier},
+    },
+    visit::{hit_sum::HitKind, remap::Remap},
+};
+
+/// The part of the visits that an excerpt has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Excerpt {
+    /// The events with revenue or an order, and all segments of their runs. It also has the runs with unlisted events.
+    Sales,
+    /// The runs that are longer than [`Self::SHORT_RUN_MS_MAX`], with all their events.
+    LongRuns,
+}
+
+impl Excerpt {
+    /// The length of the longest run that [`Self::LongRuns`] omits.
+    pub const SHORT_RUN_MS_MAX: i64 = 2 * HOUR_MS;
+}
+
+/// Builds an excerpt from consecutive hours.
+pub struct ExcerptWriter {
+    excerpt: Excerpt,
+    values: JoinedValues,
+    segments: Vec<(BlockSegment, Option<Box<UnlistedEvents>>)>,
+    columns: [Vec<u32>; EventColumn::ALL.len()],
+    events: u32,
+    /// The time from the start of the first added hour to the end of the last.
+    span: Option<Range<i64>>,
+}
+
+impl ExcerptWriter {
+    /// Creates a writer without visits.
+    #[must_use]
+    pub fn new(excerpt: Excerpt) -> Self {
+        Self {
+            excerpt,
+            values: JoinedValues::default(),
+            segments: Vec::new(),
+            columns: Default::default(),
+            events: 0,
+            span: None,
+        }
+    }
+
+    /// Returns false for an hour that is not stored by column, or that follows a clock change of half an hour.
+    #[must_use]
+    pub fn accepts(&self, hour: &VisitBlock) -> bool {
+        hour.stored.is_some()
+            && self
+                .span
+                .as_ref()
+                .is_none_or(|span| (hour.hour.0 - span.start) % HOUR_MS == 0)
+    }
+
+    /// Adds the next hour, which the writer must [accept](Self::accepts).
+    ///
+    /// # Errors
+    /// Fails if the hour's row is corrupt.
+    pub fn add(&mut self, hour: &VisitBlock) -> Result<(), RowError> {
+        self.span.get_or_insert(hour.span()).end = hour.span().end;
+        let is_long =
+            |(first_ms, last_ms): (i64, i64)| last_ms - first_ms > Excerpt::SHORT_RUN_MS_MAX;
+        if self.excerpt == Excerpt::LongRuns && !is_long(hour.run_span) {
+            return Ok(());
+        }
+        hour.unpack(&ColumnSet::EVERYTHING)?;
+        let sales = (self.excerpt == Excerpt::Sales).then(|| sales_bitmap(hour));
+        let is_kept = |position: usize| {
+            sales.as_ref().is_none_or(|bits| {
+                bits.get(position / 64)
+                    .is_some_and(|word| word >> (position % 64) & 1 == 1)
+            })
+        };
+        for (number, segment) in (0..).zip(hour.segments()) {
+            let unlisted = hour.unlisted(number);
+            let is_selected = match self.excerpt {
+                // The sale may be in another hour of the run.
+                Excerpt::Sales => {
+                    !segment.has_whole_run()
+                        || unlisted.is_some()
+                        || segment.positions().any(is_kept)
+                }
+                Excerpt::LongRuns => is_long(segment.run),
+            };
+            if is_selected {
+                self.copy(hour, segment, unlisted, is_kept);
+            }
+        }
+        Ok(())
+    }
+
+    fn copy(
+        &mut self,
+        hour: &VisitBlock,
+        segment: &BlockSegment,
+        unlisted: Option<&UnlistedEvents>,
+        is_kept: impl Fn(usize) -> bool,
+    ) {
+        let Some(BlockValues::FromRow(from)) = hour.values() else {
+            unreachable!("the hour is stored by column, and was unpacked");
+        };
+        let mut copier = ValueCopier {
+            from,
+            to: &mut self.values,
+        };
+        let (first_event, mut previous_ms) = (self.events, segment.first);
+        let events = segment.positions().zip(hour.times(segment));
+        for (position, offset_ms) in events.filter(|(position, _)| is_kept(*position)) {
+            for (column, numbers) in EventColumn::ALL.into_iter().zip(&mut self.columns) {
+                numbers.push(match column {
+                    EventColumn::Time => offset_ms.wrapping_sub(previous_ms),
+                    _ => copier.number(column, hour.number(column, position).unwrap_or_default()),
+                });
+            }
+            (self.events, previous_ms) = (self.events + 1, offset_ms);
+        }
+        let mut unlisted = unlisted.cloned().map(Box::new);
+        if let Some(unlisted) = &mut unlisted {
+            unlisted.views.remap(&mut copier);
+        }
+        let copy = BlockSegment {
+            client: copier.client(segment.client),
+            geo: copier.geo(segment.geo),
+            acquisition: copier.acquisition(segment.acquisition),
+            events: (first_event, self.events),
+            ..*segment
+        };
+        self.segments.push((copy, unlisted));
+    }
+
+    /// Returns the excerpt, or `None` if it is empty.
+    #[must_use]
+    pub fn finish(mut self) -> Option<VisitBlock> {
+        let span = self.span?;
+        let key = |segment: &BlockSegment| (segment.visitor, segment.run.0);
+        let with_events = self
+            .segments
+            .iter()
+            .filter(|(it, unlisted)| !it.positions().is_empty() || unlisted.is_some());
+        let with_events: HashSet<_> = with_events.map(|(it, _)| key(it)).collect();
+        // A run that continues in another excerpt may have its events there.
+        self.segments.retain(|(it, _)| {
+            with_events.contains(&key(it)) || it.run.0 < span.start || it.run.1 >= span.end
+        });
+        let segments = Vec::from_iter(self.segments.iter().map(|(segment, _)| *segment));
+        let unlisted = (0..)
+            .zip(self.segments)
+            .filter_map(|(number, (_, it))| Some((number, *it?)));
+        let runs = segments.iter().map(|segment| segment.run);
+        Some(VisitBlock {
+            hour: segments.first()?.hour,
+            last_hour: Some(segments.last()?.hour),
+            run_span: runs.reduce(|all, run| (all.0.min(run.0), all.1.max(run.1)))?,
+            events: self.events as usize,
+            values: OnceLock::from(BlockValues::FromRow(self.values.finish())),
+            segments: OnceLock::from(segments),
+            columns: self
+                .columns
+                .map(|numbers| OnceLock::from(PackedColumn::from_numbers(&numbers))),
+            unlisted: OnceLock::from(Vec::from_iter(unlisted)),
+            ..VisitBlock::default()
+        })
+    }
+}
+
+fn sales_bitmap(hour: &VisitBlock) -> Vec<u64> {
+    hour.match_bitmap(EventColumn::Details, |number| {
+        let details = hour
+            .values()
+            .and_then(|values| values.details(decode_id(number)));
+        details
+            .is_some_and(|it| it.revenue.is_some() || it.values_of(HitKind::ORDER).next().is_some())
+    })
+}

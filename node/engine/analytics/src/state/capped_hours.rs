@@ -1,0 +1,64 @@
+//! The search for stored hours that lost values under the limit before feature level 11.
+
+use ringtail_proto::{HourStart, RowReader, SiteRow};
+
+use super::{StateError, load::read_site_row, value_caps::ValueLimit};
+use crate::{
+    Dimension, DimensionRollup, REMAINDER,
+    cell::{day_of, first_hour, month_of},
+    rows::{hour_rows::RemainderCounts, stored_hour::stored_dictionary},
+};
+
+/// Returns whether a rebuild under the current limit would restore values of a site's stored hours.
+///
+/// # Errors
+/// Fails if a row cannot be read.
+pub fn has_capped_hours(rows: &dyn RowReader) -> Result<bool, StateError> {
+    let Some(site) =
+        read_site_row(SiteRow::Site, rows)?.filter(|it| it.value_limit != ValueLimit::High)
+    else {
+        return Ok(false);
+    };
+    if site
+        .hours
+        .iter()
+        .any(|(.., counts)| *counts != RemainderCounts::default())
+    {
+        return Ok(true);
+    }
+    let (zone, total) = (site.settings.restore(false).zone, Dimension::Total.code());
+    let mut from = site.expiry.expired_before;
+    while let Some(hour) = first_hour(rows, from, HourStart(i64::MAX))? {
+        let (month, day) = (month_of(&zone, hour), day_of(&zone, hour));
+        from = if has_few_events(SiteRow::MonthRollup(month.start, total), rows)? {
+            month.end
+        } else if has_few_events(SiteRow::DayRollup(day.start, total), rows)? {
+            day.end
+        } else if is_capped(SiteRow::Rows(hour), rows)? {
+            return Ok(true);
+        } else {
+            HourStart(hour.0 + 1)
+        };
+    }
+    Ok(false)
+}
+
+/// Returns true if a rollup shows that its period has fewer events than an hour can have values.
+fn has_few_events(row: SiteRow, rows: &dyn RowReader) -> Result<bool, StateError> {
+    let rollup = rows
+        .get(row)?
+        .and_then(|bytes| DimensionRollup::decode(&bytes, Dimension::Total).ok());
+    Ok(rollup.is_some_and(|it| it.table.sum().events <= ValueLimit::Low.values_max() as u64))
+}
+
+fn is_capped(row: SiteRow, rows: &dyn RowReader) -> Result<bool, StateError> {
+    let dictionary = rows
+        .get(row)?
+        .map_or(Ok(None), |bytes| stored_dictionary(&bytes));
+    let dictionary = dictionary.map_err(|source| StateError::Row { row, source })?;
+    Ok(dictionary.is_some_and(|(dictionary, counts)| {
+        // The counts do not cover the properties without a slot.
+        let mut details = dictionary.details.iter().flat_map(|(values, _)| values);
+        counts != RemainderCounts::default() || details.any(|(.., value)| *value == REMAINDER)
+    }))
+}

@@ -1,0 +1,176 @@
+//! Tests of sites with many values, many orders or a long history.
+
+use ringtail_api_model::AnalysisKind;
+use serde_json::{Value, json};
+
+use crate::site::{Hit, TestSite, engine, hit, in_march, rows};
+
+const START: &str = "2026-03-02T00:00:00Z";
+const DAY: u64 = 86_400;
+
+fn stored(hits: impl Iterator<Item = Hit>) -> TestSite {
+    let mut site = TestSite::new("UTC");
+    site.send(&Vec::from_iter(hits.chain([hit(
+        "2026-04-03T00:00:00Z",
+        0,
+        "/",
+    )])));
+    site.checkpoint_and_roll_up();
+    site
+}
+
+fn rows_and_exactness(site: &TestSite, query: Value) -> (String, Value) {
+    let mut response = site.query(query);
+    (rows(&response), response["meta"]["is_exact"].take())
+}
+
+#[test]
+fn a_page_that_some_rollups_lack_is_counted_whole_or_is_not_called_exact() {
+    let busy_day = (0..1_100).map(|number| hit(START, number, &format!("/{number}")).later(number));
+    let popular = [0, DAY, DAY + 1].map(|seconds| hit(START, 1, "/popular").later(seconds));
+    let mut site = stored(busy_day.chain(popular));
+    let mut query = in_march(&["pageviews"], &["event:page"], json!([]));
+    query["pagination"] = json!({"limit": 1});
+    assert_eq!(
+        rows_and_exactness(&site, query.clone()),
+        ("/popular: 3\n".to_owned(), json!(true))
+    );
+    site.reports.exact_events_max = 10;
+    assert_eq!(
+        rows_and_exactness(&site, query.clone()),
+        ("/popular: 2\n".to_owned(), json!(false))
+    );
+    query["include"] = json!({"exact": true});
+    assert_eq!(
+        rows_and_exactness(&site, query),
+        ("/popular: 3\n".to_owned(), json!(true))
+    );
+}
+
+#[test]
+fn a_filter_finds_every_page_of_a_busy_hour_or_says_that_values_were_folded() {
+    let hits = || {
+        (0..10_001)
+            .map(|number| hit(START, number / 20, &format!("/products/{number}")).later(number / 4))
+    };
+    let views = |filter| in_march(&["pageviews"], &[], json!([filter]));
+    let products = views(json!(["contains", "event:page", ["/products/"]]));
+    let all = (": 10001\n".to_owned(), json!(true));
+    assert_eq!(
+        rows_and_exactness(&stored(hits().map(Hit::with_many_values)), products.clone()),
+        all
+    );
+    let capped = stored(hits());
+    assert_eq!(
+        rows_and_exactness(&capped, products),
+        (": 5000\n".to_owned(), json!(false))
+    );
+    assert_eq!(
+        rows_and_exactness(&capped, views(json!(["is", "visit:browser", ["Firefox"]]))),
+        all
+    );
+    assert_eq!(
+        rows_and_exactness(
+            &capped,
+            in_march(&["pageviews"], &["event:page"], json!([]))
+        )
+        .1,
+        false
+    );
+}
+
+fn order(number: u64, visit: Hit) -> Hit {
+    let extras = json!({"order_id": format!("A-{number}")});
+    visit
+        .named("purchase")
+        .with_revenue("EUR", 1_000_000)
+        .with_extras(extras)
+        .from(["Ad", "Mail"][number as usize % 2])
+}
+
+#[test]
+fn the_orders_of_a_report_are_not_limited_by_its_rows() {
+    let mut site =
+        stored((0..16_100).map(|number| order(number, hit(START, number, "/").later(number * 20))));
+    site.reports.limit_rows(16_000);
+    assert_eq!(
+        site.table(in_march(&["orders"], &["visit:source"], json!([]))),
+        "Ad: 8050\nMail: 8050\n"
+    );
+}
+
+#[test]
+fn after_the_first_question_about_people_the_others_read_only_their_period() {
+    let daily = (0..300).map(|day| {
+        order(
+            day,
+            hit("2025-06-01T12:00:00Z", day % 100, "/")
+                .with_lasting_id()
+                .later(day * DAY),
+        )
+    });
+    let mut site = stored(daily);
+    let ask = |site: &TestSite, day: u64| {
+        let range = json!([format!("2026-03-{day}"), format!("2026-03-{day}")]);
+        for cohort in ["first_visit", "first_order"] {
+            let cohorts = site.analysis(
+                AnalysisKind::Retention,
+                json!({"date_range": range, "cohort": cohort}),
+            );
+            assert_eq!(cohorts["total"]["people"], 0);
+        }
+        site.table(json!({"site_id": "example.com", "date_range": range, "metrics": ["visits", "orders"], "dimensions": ["visit:number"]}))
+    };
+    assert_eq!(ask(&site, 21), "3: 1 1\n");
+    site.send(&[hit("2026-04-03T01:00:00Z", 1, "/").by_user("kim")]);
+    assert!(site.take_hours_scanned() > 300);
+    assert_eq!(ask(&site, 20), "3: 1 1\n");
+    assert_eq!(site.take_hours_scanned(), 3);
+    // The visitor of 20 March turns out to be a user with three visits on another device.
+    site.send(&[hit("2026-04-03T02:00:00Z", 92, "/").by_user("kim")]);
+    assert_eq!(ask(&site, 20), "6: 1 1\n");
+}
+
+#[test]
+fn cohorts_and_attribution_take_several_passes_if_their_records_exceed_the_memory() {
+    let visits = (0..6_000).map(|number| {
+        let visit = hit(START, number % 2_000, "/")
+            .with_lasting_id()
+            .later(number * 200);
+        if number % 47 == 0 {
+            order(number, visit)
+        } else {
+            visit
+        }
+    });
+    let mut site = stored(visits);
+    let results = |site: &TestSite| {
+        [AnalysisKind::Retention, AnalysisKind::Attribution]
+            .map(|kind| site.analysis(kind, json!({})))
+    };
+    let expected = results(&site);
+    site.reports = engine(350_000);
+    assert_eq!(results(&site), expected);
+}
+
+#[test]
+fn a_history_that_exceeds_the_memory_still_numbers_the_visits_of_a_day() {
+    let mut site = stored((0..6_000).map(|number| {
+        hit(START, number % 2_000, "/")
+            .with_lasting_id()
+            .later(number * 432)
+    }));
+    site.reports = engine(120_000);
+    let query = json!({"site_id": "example.com", "date_range": ["2026-03-30", "2026-03-30"], "metrics": ["visits"], "dimensions": ["visit:number"]});
+    assert_eq!(site.table(query), "3: 200\n");
+}
+
+#[test]
+fn a_person_whose_run_began_the_day_before_is_not_in_the_cohort_of_its_second_visit() {
+    let site = stored((1..80).map(|step| hit(START, 1, "/").with_lasting_id().later(step * 1_200)));
+    let people = |day| {
+        site.analysis(AnalysisKind::Retention, json!({"date_range": [day, day]}))["total"]["people"]
+            .take()
+    };
+    assert_eq!(["2026-03-02", "2026-03-03"].map(people), [1, 0]);
+}

@@ -1,0 +1,277 @@
+//! The stored data of one site as a query reads it: through the cache, and within the query's limits.
+
+use std::{
+    ops::{ControlFlow, Range},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+};
+
+use ringtail_analytics::{
+    DAY_MS, SiteView,
+    block::{Excerpt, ExcerptWriter, VisitBlock},
+};
+use ringtail_proto::{Generation, HourStart, Reservation, RowReader, SiteGeneration, SiteRow};
+
+use crate::{
+    ScanCache, ScanError, UserLinks,
+    cache::{Derived, DerivedKey, ENTRY_BYTES},
+    site_visits::row_error_for,
+};
+
+/// Runs a function on each available thread and waits for all of them.
+pub type RunOnThreads<'a> = dyn Fn(&(dyn Fn() + Sync)) + Sync + 'a;
+
+/// The data that a query reads, and its resources.
+pub struct ScanSource<'a> {
+    /// The site's state.
+    pub view: &'a SiteView,
+    /// The site's rows.
+    pub rows: &'a dyn RowReader,
+    /// The generation of the state and the rows.
+    pub generation: Generation,
+    /// The node's cache and memory budget.
+    pub cache: &'a ScanCache,
+    /// The limits of the query.
+    pub limits: ScanLimits,
+    /// Polled periodically and allowed to block. Returning `true` cancels the query.
+    pub is_cancelled: &'a (dyn Fn() -> bool + Sync),
+    /// Runs a function on each available thread and waits for all of them.
+    pub run_on_threads: &'a RunOnThreads<'a>,
+    /// The decompressed size of the data that was read so far. It starts at 0.
+    pub read_bytes: AtomicUsize,
+}
+
+/// The limits of one query, in addition to the node's memory budget.
+#[derive(Clone, Copy, Debug)]
+pub struct ScanLimits {
+    /// The maximum number of result rows.
+    pub rows_max: usize,
+    /// The maximum size of the data that a short query reads, or `None` for a query that may take long.
+    pub read_bytes_max: Option<usize>,
+    /// The size at which a window ends. It does not affect results.
+    pub window_bytes: usize,
+    /// The memory in which each thread counts distinct ids. With less, a scan needs more passes.
+    pub ids_bytes_max: usize,
+}
+
+/// Blocks that were derived from stored hours.
+pub(crate) struct DerivedBlocks {
+    pub(crate) blocks: Vec<Arc<VisitBlock>>,
+    memory: Reservation,
+}
+
+impl Derived for DerivedBlocks {
+    fn reserved_bytes(&self) -> usize {
+        self.memory.bytes()
+    }
+}
+
+impl ScanSource<'_> {
+    /// Returns the links between the site's visitors and users.
+    ///
+    /// # Errors
+    /// Fails if they exceed a limit, a row cannot be read, or the query is cancelled.
+    pub fn user_links(&self) -> Result<Arc<UserLinks>, ScanError> {
+        self.cached(
+            DerivedKey::UserLinks(
+                self.view.ledger_version(),
+                self.view.settings().visit_timeout_ms,
+            ),
+            || {
+                let memory = self
+                    .cache
+                    .memory
+                    .child(self.limits.read_bytes_max.unwrap_or(usize::MAX));
+                UserLinks::load(self.view, self.rows, &memory, self.is_cancelled)?
+                    .ok_or(ScanError::TooManyEvents)
+            },
+        )
+    }
+
+    /// Fails if the query is cancelled.
+    pub(crate) fn check(&self) -> Result<(), ScanError> {
+        if (self.is_cancelled)() {
+            Err(ScanError::Cancelled)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Fails if the query is cancelled or has too many rows.
+    pub(crate) fn check_rows(&self, rows: usize) -> Result<(), ScanError> {
+        self.check()?;
+        if rows > self.limits.rows_max {
+            Err(ScanError::TooManyRows)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Counts data towards the limit of a short query.
+    pub(crate) fn count_read(&self, bytes: usize) -> Result<(), ScanError> {
+        let read = self.read_bytes.fetch_add(bytes, Relaxed) + bytes;
+        if self.limits.read_bytes_max.is_some_and(|max| read > max) {
+            Err(ScanError::TooManyEvents)
+        } else {
+            Ok(())
+        }
+    }
+
+    pub(crate) fn reserve(&self, bytes: usize) -> Result<Reservation, ScanError> {
+        let memory = self.cache.memory.reservation();
+        memory.grow(bytes)?;
+        Ok(memory)
+    }
+
+    /// Runs a function on each available thread, and returns the results in no particular order.
+    pub(crate) fn on_threads<T: Send>(
+        &self,
+        work: impl Fn() -> Result<T, ScanError> + Sync,
+    ) -> Result<Vec<T>, ScanError> {
+        let results = Mutex::new(Vec::new());
+        (self.run_on_threads)(&|| {
+            let result = work();
+            results
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .push(result);
+        });
+        results
+            .into_inner()
+            .unwrap_or_else(PoisonError::into_inner)
+            .into_iter()
+            .collect()
+    }
+
+    /// Returns a cached value, or computes it. A short query does not wait long for another one to do so.
+    pub(crate) fn cached<T: Derived>(
+        &self,
+        key: DerivedKey,
+        compute: impl FnOnce() -> Result<T, ScanError>,
+    ) -> Result<Arc<T>, ScanError> {
+        let site = SiteGeneration {
+            site: self.view.site(),
+            generation: self.generation,
+        };
+        let keep_waiting = || match self.limits.read_bytes_max {
+            Some(_) => Err(ScanError::TooManyEvents),
+            None => self.check(),
+        };
+        self.cache.derived(&(site, key), keep_waiting, compute)
+    }
+
+    /// Calls `each` for the stored hours that begin in a range, in order, until it breaks.
+    pub(crate) fn for_each_hour(
+        &self,
+        range: Range<i64>,
+        mut each: impl FnMut(Arc<VisitBlock>) -> Result<ControlFlow<()>, ScanError>,
+    ) -> Result<(), ScanError> {
+        let (end, mut outcome) = (range.end.min(self.view.hot_from().0), Ok(()));
+        if range.start >= end {
+            return outcome;
+        }
+        let mut read = |row, bytes| {
+            let block =
+                self.cache
+                    .hour(self.view.site(), row, &bytes, self.read_bytes.load(Relaxed))?;
+            self.count_read(block.memory_bytes())?;
+            // An erasure can leave an hour without visits.
+            if block.segment_count() == 0 {
+                Ok(ControlFlow::Continue(()))
+            } else {
+                each(block)
+            }
+        };
+        let [first, last] = [range.start, end - 1].map(|ms| SiteRow::Rows(HourStart(ms)));
+        let listed = self.rows.range(first, last, &mut |row, bytes| {
+            read(row, bytes).unwrap_or_else(|error| {
+                outcome = Err(error);
+                ControlFlow::Break(())
+            })
+        });
+        listed.map_err(|error| ScanError::Rows(error.into()))?;
+        outcome
+    }
+
+    /// Returns the stored hours that begin in a range.
+    pub(crate) fn hours(&self, range: Range<i64>) -> Result<Vec<Arc<VisitBlock>>, ScanError> {
+        let mut blocks = Vec::new();
+        self.for_each_hour(range, |block| {
+            blocks.push(block);
+            Ok(ControlFlow::Continue(()))
+        })?;
+        Ok(blocks)
+    }
+
+    /// Returns an excerpt of the stored hours that begin on a UTC day, which is counted from 1970. If those hours allow no
+    /// excerpt, it returns them whole.
+    pub(crate) fn excerpt(
+        &self,
+        excerpt: Excerpt,
+        day: i64,
+    ) -> Result<Arc<DerivedBlocks>, ScanError> {
+        let range = day * DAY_MS..((day + 1) * DAY_MS).min(self.view.hot_from().0);
+        let version = self.view.last_rewrite_before(HourStart(range.end));
+        self.cached(DerivedKey::Excerpt(excerpt, range.clone(), version), || {
+            let (mut writer, mut is_complete) = (ExcerptWriter::new(excerpt), true);
+            self.for_each_hour(range.clone(), |hour| {
+                self.check()?;
+                is_complete = writer.accepts(&hour);
+                if !is_complete {
+                    return Ok(ControlFlow::Break(()));
+                }
+                let _memory = self.reserve(hour.memory_bytes())?;
+                writer.add(&hour).map_err(row_error_for(&hour))?;
+                Ok(ControlFlow::Continue(()))
+            })?;
+            self.keep(if is_complete {
+                Vec::from_iter(writer.finish().map(Arc::new))
+            } else {
+                self.hours(range)?
+            })
+        })
+    }
+
+    /// Returns the stored hours of a range as one block, if they fit into a window. Joining takes longer than a scan, so
+    /// it happens only when the range is read again.
+    pub(crate) fn joined_hours(
+        &self,
+        range: Range<i64>,
+    ) -> Result<Option<Arc<VisitBlock>>, ScanError> {
+        let (version, mut is_first) = (self.view.last_rewrite_before(HourStart(range.end)), false);
+        self.cached(DerivedKey::Requested(range.clone(), version), || {
+            is_first = true;
+            self.keep(Vec::new())
+        })?;
+        if is_first {
+            return Ok(None);
+        }
+        let joined = self.cached(DerivedKey::Joined(range.clone(), version), || {
+            let (mut hours, memory) = (Vec::new(), self.reserve(0)?);
+            self.for_each_hour(range, |hour| {
+                memory.grow(hour.memory_bytes())?;
+                hours.push(hour);
+                if memory.bytes() > self.limits.window_bytes {
+                    hours.clear();
+                    return Ok(ControlFlow::Break(()));
+                }
+                Ok(ControlFlow::Continue(()))
+            })?;
+            self.keep(Vec::from_iter(VisitBlock::join(&hours).map(Arc::new)))
+        })?;
+        self.count_read(joined.reserved_bytes())?;
+        Ok(joined.blocks.first().cloned())
+    }
+
+    fn keep(&self, blocks: Vec<Arc<VisitBlock>>) -> Result<DerivedBlocks, ScanError> {
+        let memory = self.reserve(ENTRY_BYTES + memory_bytes(&blocks))?;
+        Ok(DerivedBlocks { blocks, memory })
+    }
+}
+
+/// Returns the memory that blocks take once they are decompressed.
+pub(crate) fn memory_bytes(blocks: &[Arc<VisitBlock>]) -> usize {
+    blocks.iter().map(|block| block.memory_bytes()).sum()
+}
