@@ -24,6 +24,14 @@ FROM sent WHERE sent.name NOT IN ('identify', 'engagement');
 
 CREATE TABLE numbered AS SELECT *, count(*) FILTER (gap > 1_800_000) OVER (PARTITION BY client ORDER BY time) AS run FROM counted;
 
+-- A device without a login belongs to the user that another copy of its order names.
+CREATE TABLE links AS
+SELECT visitor, coalesce(min(user_id), min(buyer)) AS linked_user
+FROM (
+    SELECT *, if(order_id NOT NULL AND time = min(time) OVER copies, min(user_id) OVER copies, NULL) AS buyer
+    FROM sent WINDOW copies AS (PARTITION BY order_id))
+GROUP BY visitor;
+
 -- `visit` increases in the order of visits.
 CREATE TABLE visits AS
 SELECT *, row_number() OVER (ORDER BY start, visitor_number) AS visit,
@@ -35,7 +43,7 @@ FROM (
         coalesce(arg_min(origin, time) FILTER (name = 'pageview' OR origin <> 'Direct / None'), 'Direct / None') AS source,
         arg_min(page, time) FILTER (name = 'pageview') AS entry_page
     FROM numbered
-    LEFT JOIN (SELECT visitor, min(user_id) AS linked_user FROM sent GROUP BY ALL) USING (visitor)
+    LEFT JOIN links USING (visitor)
     LEFT JOIN read_json('visitors.json') USING (visitor)
     GROUP BY ALL
 ) WINDOW history AS (PARTITION BY person ORDER BY start, visitor_number);
