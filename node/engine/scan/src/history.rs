@@ -16,7 +16,7 @@ use crate::{
     HistoryField, ScanError, ScanSource, UserLinks,
     site_visits::{SiteVisits, row_error_for},
     visit_index::{IndexedVisit, VisitIndex},
-    windows::{Reading, Windows, overlaps},
+    windows::{BlockForm, Windows, overlaps},
 };
 
 /// The approximate memory that the summarized visits of one visitor take.
@@ -78,7 +78,7 @@ impl History {
         reserved?;
         let index = VisitIndex::load(source, &links, || {
             let (mut people, memory) = (IdSet::default(), source.reserve(0)?);
-            Windows::new(source, periods, Reading::Hours).for_each(|plan| {
+            Windows::new(source, periods, BlockForm::Hours).for_each(|plan| {
                 let window = SiteVisits::load(source, plan, None, None)?;
                 people.extend(
                     people_in(&window, &links)?

@@ -14,7 +14,7 @@ use crate::{
     rows::RowIds,
     site_visits::SiteVisits,
     whole_visits::{SegmentLocation, SegmentRef, for_each_visit},
-    windows::{Reading, Windows},
+    windows::{BlockForm, Windows},
 };
 
 /// The number of visits counted between two checks of the limits.
@@ -68,14 +68,14 @@ impl<'a> Scan<'a> {
             .zip(self.query.buckets.last())
             .filter(|_| !has_no_groups);
         let periods = buckets.map(|(first, last)| first.start.0..last.end.0);
-        let reading = if self.query.needs_only_sales() {
-            Reading::Sales
+        let form = if self.query.needs_only_sales() {
+            BlockForm::Sales
         } else {
-            Reading::JoinedHours
+            BlockForm::JoinedHours
         };
         let mut next_id = Some(0);
         while let Some(first_id) = next_id {
-            let windows = Windows::new(source, periods.as_slice(), reading);
+            let windows = Windows::new(source, periods.as_slice(), form);
             let threads =
                 source.on_threads(|| self.count_windows(source, &windows, first_id..=u64::MAX))?;
             let last_id = threads

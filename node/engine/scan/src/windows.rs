@@ -20,7 +20,7 @@ const SALES_WINDOW_MS: i64 = 8 * DAY_MS;
 
 /// The form in which a query reads stored visits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reading {
+pub(crate) enum BlockForm {
     /// One block for each hour.
     Hours,
     /// Like `Hours`, but a small period that is read repeatedly has one block.
@@ -46,7 +46,7 @@ pub(crate) struct Windows<'a>(Mutex<Cursor<'a>>);
 
 struct Cursor<'a> {
     source: &'a ScanSource<'a>,
-    reading: Reading,
+    form: BlockForm,
     /// The current period and the later ones.
     periods: &'a [Range<i64>],
     /// The start of the next window, unless that is the first of its period.
@@ -61,11 +61,11 @@ impl<'a> Windows<'a> {
     pub(crate) const fn new(
         source: &'a ScanSource<'a>,
         periods: &'a [Range<i64>],
-        reading: Reading,
+        form: BlockForm,
     ) -> Self {
         Self(Mutex::new(Cursor {
             source,
-            reading,
+            form,
             periods,
             next_ms: None,
             taken: 0,
@@ -110,18 +110,18 @@ impl Cursor<'_> {
     fn plan(&mut self, period: Range<i64>) -> Result<WindowPlan, ScanError> {
         let start = self.next_ms.unwrap_or(period.start);
         let stored_end = period.end.min(self.source.view.hot_from().0);
-        let (end, excerpt) = match self.reading {
-            Reading::Sales => (
+        let (end, excerpt) = match self.form {
+            BlockForm::Sales => (
                 (start.div_euclid(SALES_WINDOW_MS) + 1) * SALES_WINDOW_MS,
                 Excerpt::Sales,
             ),
-            Reading::Hours | Reading::JoinedHours => {
+            BlockForm::Hours | BlockForm::JoinedHours => {
                 (self.load_own_hours(start..stored_end)?, Excerpt::LongRuns)
             }
         };
         // The last window also takes the hours in memory.
         let range = start..if end < stored_end { end } else { period.end };
-        let near = if self.reading == Reading::Sales {
+        let near = if self.form == BlockForm::Sales {
             0..0
         } else {
             self.load_neighbours(&range)?
@@ -150,7 +150,7 @@ impl Cursor<'_> {
         if self.next_ms.is_none() {
             self.loaded = first_hour..first_hour;
             let stable = first_hour..stable_end_ms(source).min(range.end);
-            if self.reading == Reading::JoinedHours
+            if self.form == BlockForm::JoinedHours
                 && !stable.is_empty()
                 && let Some(joined) = source.joined_hours(stable.clone())?
             {

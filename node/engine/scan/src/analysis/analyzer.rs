@@ -15,7 +15,7 @@ use super::window::Window;
 use crate::{
     Filter, People, RevenueConverter, ScanError, ScanSource, UserLinks,
     site_visits::SiteVisits,
-    windows::{Reading, Windows},
+    windows::{BlockForm, Windows},
 };
 
 /// The data that an analysis reads.
@@ -104,13 +104,13 @@ impl<'a> Analyzer<'a> {
         ranges: &[Range<i64>],
         each: impl Fn(&mut Window<'_>) -> Result<T, ScanError> + Sync,
     ) -> Result<Vec<T>, ScanError> {
-        self.read_as(Reading::Hours, ranges, each)
+        self.read_as(BlockForm::Hours, ranges, each)
     }
 
     /// Like [`Self::read_ranges`], for one form of the stored visits.
     pub(super) fn read_as<T: Send>(
         &self,
-        reading: Reading,
+        form: BlockForm,
         ranges: &[Range<i64>],
         each: impl Fn(&mut Window<'_>) -> Result<T, ScanError> + Sync,
     ) -> Result<Vec<T>, ScanError> {
@@ -125,7 +125,7 @@ impl<'a> Analyzer<'a> {
                 .iter()
                 .map(|range| range.start.max(scan.view.visits_from_ms())..range.end),
         );
-        let windows = Windows::new(scan, &ranges, reading);
+        let windows = Windows::new(scan, &ranges, form);
         let results = scan.on_threads(|| {
             let mut results = Vec::new();
             windows.for_each(|plan| {

@@ -19,7 +19,7 @@ use crate::{
     Filter, ScanError,
     groups::GroupList,
     visit_index::{IndexedVisit, VisitIndex},
-    windows::Reading,
+    windows::BlockForm,
 };
 
 /// The cohorts to count.
@@ -164,7 +164,7 @@ impl Analyzer<'_> {
             windows.push(self.read_first_visits(&mut people, query, labels)?);
         }
         if !people.is_empty() {
-            windows.extend(self.read_as(Reading::Sales, &[earlier], |window| {
+            windows.extend(self.read_as(BlockForm::Sales, &[earlier], |window| {
                 read_window(window, query, labels, Some(&people), bins)
             })?);
         }
