@@ -165,7 +165,12 @@ async fn wait_for_events(node: &TestNode, token: &str, events: &[Value]) {
 async fn visitor_numbers(node: &TestNode, events: &[Value]) -> Vec<Value> {
     let mut known = BTreeSet::new();
     let mut numbers = Vec::new();
-    for event in events.iter().filter(|event| event["user_id"].is_string()) {
+    // An order can link a device to a user too.
+    let may_link = |event: &&Value| {
+        event["visitor"].is_string()
+            && (event["user_id"].is_string() || event["order_id"].is_string())
+    };
+    for event in events.iter().filter(may_link) {
         let visitor = event["visitor"].as_str().unwrap();
         if known.insert(visitor) {
             // A lookup lists all devices of the user, which differ in their language.
