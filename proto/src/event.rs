@@ -102,6 +102,9 @@ impl EventFlags {
     /// All nodes of the ring had feature level 11 when the event arrived. From this event on, each hour of its site keeps up to
     /// 250,000 distinct values of a dimension instead of 10,000.
     pub const MANY_VALUES: u32 = 1 << 18;
+    /// All nodes of the ring had feature level 12 when the event arrived. If it concerns an order, its visit lists the order's
+    /// copies regardless of the limit on listed events, and corrects its sums when they change.
+    pub const LISTED_ORDERS: u32 = 1 << 19;
 
     /// Adds the flags that the rules of a generation set on all events. The rules of level 9 build on those of level 7,
     /// so they do not apply to older events.
@@ -151,6 +154,12 @@ impl EventFlags {
     #[must_use]
     pub const fn keeps_many_values(self) -> bool {
         self.0 & Self::MANY_VALUES != 0
+    }
+
+    /// See [`Self::LISTED_ORDERS`].
+    #[must_use]
+    pub const fn lists_orders(self) -> bool {
+        self.0 & Self::LISTED_ORDERS != 0
     }
 
     /// See [`Self::SUMMARY`].

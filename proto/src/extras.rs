@@ -51,6 +51,10 @@ pub struct EventExtras {
     /// The [key](crate::subject_hash::key_of) of an id that the user had before. It requires feature level 9.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub former_user: Option<u64>,
+    /// Whether the event is a sale without an order id, and has an event id that another sender can use too. Its copies with
+    /// and without a key are then merged like those of an order. It requires feature level 12.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub has_guessable_id: bool,
 }
 
 /// A product in an event. Rows store this type with postcard, so the order of its fields is also a stored format.

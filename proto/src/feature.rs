@@ -158,4 +158,13 @@ features! {
         /// Hours that keep far more distinct values. See [`EventFlags::MANY_VALUES`](crate::EventFlags::MANY_VALUES).
         ManyValues,
     }
+    12 => {
+        /// Visits that list all their orders. See [`EventFlags::LISTED_ORDERS`](crate::EventFlags::LISTED_ORDERS).
+        ListedOrders,
+        /// Sales without an order id, whose copies are found by their event id. See
+        /// [`EventExtras::has_guessable_id`](crate::EventExtras::has_guessable_id).
+        PlainSaleRecords,
+        /// The hashed ids of expired orders, by which a further copy is recognized.
+        ExpiredOrderIds,
+    }
 }

@@ -60,6 +60,10 @@ pub struct OrderDetails {
     /// event with a key and [`EventFlags::GUESSED_IDS`](crate::EventFlags::GUESSED_IDS).
     #[serde(skip_serializing_if = "Not::not")]
     pub protects_name: bool,
+    /// Whether the event is a sale that is not an order. Only the ledger sets this, for each event with
+    /// [`EventExtras::has_guessable_id`](crate::EventExtras::has_guessable_id).
+    #[serde(skip_serializing_if = "Not::not")]
+    pub is_plain_sale: bool,
 }
 
 /// The status of an order. If two statements have the same time, the later variant wins.

@@ -48,11 +48,13 @@ pub enum SiteRow {
     Summaries(u64),
     /// The user of an order whose visit is anonymous, by the key of the order's row.
     Buyer(u64),
+    /// The record that an order has expired, by the hash of one of its ids.
+    ExpiredOrder(u64),
 }
 
 impl SiteRow {
     /// The key that sorts after all others.
-    pub const LAST: Self = Self::Buyer(u64::MAX);
+    pub const LAST: Self = Self::ExpiredOrder(u64::MAX);
 }
 
 /// An update or deletion of one row.

@@ -119,6 +119,14 @@ pub trait SiteMachineState: Send + Sync + 'static {
         Ok(())
     }
 
+    /// Does the deferred work on which a consistent [`Self::view`] depends. A clean state stays clean.
+    ///
+    /// # Errors
+    /// Fails if the rows cannot be read or decoded.
+    fn prepare_view(&mut self, _rows: &dyn RowReader) -> Result<(), SiteMachineError> {
+        Ok(())
+    }
+
     /// Returns an estimate of the state's memory. This is called after every change, so it must be cheap.
     fn memory(&self) -> SiteMemory {
         SiteMemory::default()

@@ -299,6 +299,10 @@ pub struct Expiry {
     /// level 9.
     #[prost(bytes = "bytes", tag = "5")]
     pub sales: ::prost::bytes::Bytes,
+    /// The encoded hashes of the ids of some orders that a following command deletes. Set only once all
+    /// nodes have feature level 12.
+    #[prost(bytes = "bytes", tag = "6")]
+    pub order_ids: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct HourTotals {

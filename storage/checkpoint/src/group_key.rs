@@ -33,6 +33,7 @@ const EXPIRED_SALES: u8 = 17;
 const TIMED_IDS: u8 = 18;
 const SUMMARIES: u8 = 19;
 const BUYER: u8 = 20;
+const EXPIRED_ORDER: u8 = 21;
 
 /// The key of one row of a group. Keys sort by kind, then by site and generation, then by the remaining fields. The
 /// site rows of all sites in a group are therefore adjacent, and so are all rollups of one site generation.
@@ -137,6 +138,7 @@ pub(crate) const fn kind_of(row: SiteRow) -> u8 {
         SiteRow::TimedIds(..) => TIMED_IDS,
         SiteRow::Summaries(..) => SUMMARIES,
         SiteRow::Buyer(..) => BUYER,
+        SiteRow::ExpiredOrder(..) => EXPIRED_ORDER,
     }
 }
 
@@ -178,6 +180,10 @@ pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
         EXPIRED_SALES => Some((SiteRow::ExpiredSales(FIRST), SiteRow::ExpiredSales(LAST))),
         SUMMARIES => Some((SiteRow::Summaries(u64::MIN), SiteRow::Summaries(u64::MAX))),
         BUYER => Some((SiteRow::Buyer(u64::MIN), SiteRow::Buyer(u64::MAX))),
+        EXPIRED_ORDER => Some((
+            SiteRow::ExpiredOrder(u64::MIN),
+            SiteRow::ExpiredOrder(u64::MAX),
+        )),
         TIMED_IDS => Some((
             SiteRow::TimedIds(FIRST, LogIndex(u64::MIN)),
             SiteRow::TimedIds(LAST, LogIndex(u64::MAX)),
@@ -210,7 +216,8 @@ fn put_row(bytes: &mut BytesMut, row: SiteRow) {
         | SiteRow::Person(hash)
         | SiteRow::Visitor(hash)
         | SiteRow::Summaries(hash)
-        | SiteRow::Buyer(hash) => bytes.put_u64(hash),
+        | SiteRow::Buyer(hash)
+        | SiteRow::ExpiredOrder(hash) => bytes.put_u64(hash),
         SiteRow::ImportedTotals(date, number) => {
             put_hour(bytes, date);
             bytes.put_u64(number);
@@ -267,6 +274,7 @@ fn take_row(kind: u8, bytes: &mut &[u8]) -> Option<SiteRow> {
         EXPIRED_SALES => SiteRow::ExpiredSales(take_hour(bytes)?),
         SUMMARIES => SiteRow::Summaries(bytes.try_get_u64().ok()?),
         BUYER => SiteRow::Buyer(bytes.try_get_u64().ok()?),
+        EXPIRED_ORDER => SiteRow::ExpiredOrder(bytes.try_get_u64().ok()?),
         TIMED_IDS => SiteRow::TimedIds(take_hour(bytes)?, LogIndex(bytes.try_get_u64().ok()?)),
         _ => return None,
     })

@@ -65,6 +65,7 @@ fn is_deterministic(key: &GroupKey) -> bool {
                 | SiteRow::ExpiredSales(_)
                 | SiteRow::Summaries(_)
                 | SiteRow::Buyer(_)
+                | SiteRow::ExpiredOrder(_)
         )
     )
 }

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use crate::{
     numbers::{FIREFOX, node_with_site},
     site_settings::rows,
+    sql,
     support::{Host, TestNode, http_client},
 };
 
@@ -224,24 +225,60 @@ async fn a_browser_supplies_only_the_visit_of_an_order_with_a_key() {
 }
 
 #[tokio::test]
-async fn a_guessed_event_id_does_not_hide_the_revenue_of_a_server() {
+async fn a_sale_without_an_order_id_has_the_revenue_of_its_server_on_every_surface() {
     let node = node_with_site(Host::InProcess, "UTC", &[]).await;
-    let revenue = json!({"amount": 50, "currency": "USD"});
+    let dollars = |amount| json!({"amount": amount, "currency": "USD"});
+    // The browser states no amount, a wrong one and the right one.
     for event in [
         json!({"n": "upgrade", "id": "1"}),
-        json!({"n": "upgrade", "id": "2", "$": revenue}),
+        json!({"n": "upgrade", "id": "2", "$": dollars(1), "p": {"plan": "free"}}),
+        json!({"n": "upgrade", "id": "3", "$": dollars(50)}),
     ] {
         assert_eq!(beacon(&node, event).await, 202);
     }
-    let sales = json!(
-        ["1", "2"]
-            .map(|id| json!({"name": "upgrade", "id": id, "user_id": "kim", "revenue": revenue}))
-    );
-    for accepted in [1, 0] {
+    let sales = json!([
+        {"name": "upgrade", "id": "1", "revenue": dollars(50)},
+        {"name": "upgrade", "id": "2", "revenue": dollars(50), "props": {"plan": "pro"}},
+        {"name": "upgrade", "id": "3", "revenue": dollars(50)},
+    ]);
+    for accepted in [2, 0] {
         assert_eq!(batch(&node, sales.clone()).await["accepted"], accepted);
     }
     assert_eq!(
         amounts(&node, "event:name", "total_revenue").await,
-        json!([["upgrade", "$100.00"]])
+        json!([["repeated_order", null], ["upgrade", "$150.00"]])
+    );
+
+    let client = sql::connect(&node, &node.token()).await;
+    let statement = "SELECT name, coalesce(props ->> 'plan', '-'), count(*), coalesce(sum(total_revenue), 0)::int FROM events GROUP BY 1, 2 ORDER BY 1, 2";
+    for _ in ["from the log", "from the archive"] {
+        assert_eq!(
+            sql::rows(&client, statement).await,
+            [
+                "repeated_order pro 1 0",
+                "upgrade - 3 100",
+                "upgrade pro 1 50"
+            ]
+        );
+        node.admin(Method::POST, "/api/v1/archive/seal", json!({}))
+            .await;
+    }
+    let export = node.cli(&["export", "--site", "shop.test", "--json"]);
+    let events = serde_json::Deserializer::from_slice(&export.stdout).into_iter::<Value>();
+    let amounts = events.filter_map(|event| event.unwrap().get("counted_revenue").cloned());
+    assert_eq!(Value::from_iter(amounts), json!(["50", "50", "50"]));
+}
+
+#[tokio::test]
+async fn a_late_order_has_its_source_at_once() {
+    let node = node_with_site(Host::InProcess, "UTC", &[]).await;
+    let time = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(5);
+    let order = json!({"name": "purchase", "order_id": "A1", "time": time, "user_agent": FIREFOX, "url": "https://shop.test/?utm_source=radio"});
+    batch(&node, json!([order])).await;
+    let query = json!({"site_id": "shop.test", "date_range": "all", "metrics": ["orders"], "dimensions": ["visit:source"]});
+    let response = node.admin(Method::POST, "/api/v2/query", query).await;
+    assert_eq!(
+        response["results"],
+        json!([{"dimensions": ["radio"], "metrics": [1]}])
     );
 }

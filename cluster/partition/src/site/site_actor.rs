@@ -275,6 +275,7 @@ impl Handler<View> for SiteActor {
         self.with_state(|actor| {
             actor.write_unwritten_rows()?;
             actor.load_hot_state()?;
+            actor.run_on_state("prepare_view", |state, rows| state.prepare_view(rows))?;
             actor.publish_memory();
             // Read this before the state, so that the site has applied every entry up to this index.
             let (applied, leader_time) = actor.partition.applied();

@@ -170,6 +170,7 @@ fn rules_input(site: &Site, feature_level: u32, quota: &Quota) -> SiteRulesInput
         hashes_whole_addresses: feature_level < Feature::NetworkHashes.level(),
         lacks_extras: feature_level < Feature::Extras.level(),
         lacks_order_records: feature_level < Feature::OrderRecords.level(),
+        lacks_plain_sale_records: feature_level < Feature::PlainSaleRecords.level(),
         sketch_key: settings.sketch_key,
         config: Arc::clone(&site.config),
         is_suspended: quota.suspended,
@@ -195,6 +196,7 @@ pub(crate) fn mark_rules(events: &mut [Event], metadata_view: &MetadataView) {
         (Feature::KeyedOrders, EventFlags::KEYED_ORDERS),
         (Feature::GuessedIds, EventFlags::GUESSED_IDS),
         (Feature::ManyValues, EventFlags::MANY_VALUES),
+        (Feature::ListedOrders, EventFlags::LISTED_ORDERS),
     ];
     let enabled = rules
         .into_iter()

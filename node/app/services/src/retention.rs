@@ -269,19 +269,28 @@ impl RetentionJob {
             if previous.replace(bounds) == Some(bounds) {
                 return Ok(None);
             }
-            let keeps_sales = self.metadata.view().has_feature(Feature::ExpiredSales);
+            let [keeps_sales, keeps_order_ids] = [Feature::ExpiredSales, Feature::ExpiredOrderIds]
+                .map(|feature| self.metadata.view().has_feature(feature));
             let next = spawn_background(move || {
-                let mut next = view
-                    .next_expiry(before, &secret, &reader)
-                    .map_err(ApiError::internal)?;
-                if let Some(expiry) = next.as_mut().filter(|_| keeps_sales) {
-                    view.add_sales_totals(expiry, &reader)
+                let next = view.next_expiry(before, &secret, &reader);
+                let Some(mut expiry) = next.map_err(ApiError::internal)? else {
+                    return Ok(Vec::new());
+                };
+                if keeps_sales {
+                    view.add_sales_totals(&mut expiry, &reader)
                         .map_err(ApiError::internal)?;
                 }
-                Ok::<_, ApiError>(next)
+                let mut commands = if keeps_order_ids {
+                    view.order_id_commands(&expiry, &reader)
+                        .map_err(ApiError::internal)?
+                } else {
+                    Vec::new()
+                };
+                commands.push(expiry);
+                Ok::<_, ApiError>(commands)
             });
-            let next = next.await.map_err(ApiError::internal)?;
-            let Some(expiry) = next? else {
+            let commands = next.await.map_err(ApiError::internal)??;
+            let Some(hours) = commands.last().map(|expiry| expiry.totals.len()) else {
                 return Ok(Some(bounds));
             };
             // The retention may have been extended at another node.
@@ -289,12 +298,13 @@ impl RetentionJob {
             if self.policy(site) != Some(policy) {
                 return Ok(None);
             }
-            let hours = expiry.totals.len();
-            let command = SiteCommand {
-                site: site.0,
-                change: Some(Change::Expiry(expiry)),
-            };
-            self.router.command(site, command)?.applied().await?;
+            for expiry in commands {
+                let command = SiteCommand {
+                    site: site.0,
+                    change: Some(Change::Expiry(expiry)),
+                };
+                self.router.command(site, command)?.applied().await?;
+            }
             self.partitions.checkpoint_site(site).await?;
             if hours > 0 {
                 tracing::info!(%site, hours, "retention: replaced expired visits with their totals");

@@ -131,6 +131,10 @@ impl SiteMachineState for AggregatedSite {
         self.0.load_hot_state(rows).map_err(state_error)
     }
 
+    fn prepare_view(&mut self, rows: &dyn RowReader) -> Result<(), SiteMachineError> {
+        self.0.merge_late_orders(rows).map_err(state_error)
+    }
+
     fn memory(&self) -> SiteMemory {
         let state = self.0.state();
         SiteMemory {

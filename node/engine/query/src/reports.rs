@@ -34,7 +34,7 @@ const VISITORS_NOTE: &str = "visitors without their own id get a new hash each l
 /// Added when no replica in contact with its group could be reached.
 const STALE_NOTE: &str = "no node with the site's latest events could be reached; the numbers are current only up to as_of";
 /// Added when a visit, usually a bot, had more events in an hour than are stored individually.
-const OVERFLOW_NOTE: &str = "for visits with more than 1,000 events in an hour, filters and combined dimensions only see the first 1,000";
+const OVERFLOW_NOTE: &str = "for visits with more than 1,000 events in an hour, filters and combined dimensions only see the orders and the first 1,000";
 /// Added when the rows come from rollups that lack some values.
 const REMAINDER_NOTE: &str = "the rows come from totals with the 1,000 most frequent values of each hour, day or month, so a row lacks the events of the periods in which its value was rarer";
 /// Added when a filter on whole visits meets refunds of orders whose visits have expired.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     json::JsonLayout,
-    table::{AmountScope, TableLayout},
+    table::{AmountScope, RecentSales, TableLayout},
 };
 
 /// A position between two records, and the file's format as far as it is known.
@@ -24,6 +24,8 @@ pub struct FileCursor {
     pub(crate) lookahead: Option<Lookahead>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) edition: Option<Edition>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) recent_sales: RecentSales,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

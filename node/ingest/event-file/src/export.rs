@@ -112,6 +112,7 @@ impl<'a> ExportLine<'a> {
         let rate = self.revenue.rate.number("rate", 9)?;
         let extras = EventExtras {
             order_id: self.order_id.0.into(),
+            has_guessable_id: false,
             trusted: self.trusted,
             anonymous: self.anonymous,
             items: read_items(self.items, revenue.map(|revenue| revenue.currency))?,

@@ -142,6 +142,7 @@ fn detect(chunk: &[u8], options: &FileOptions) -> Result<(FileCursor, Vec<String
         assumed_currency: None,
         lookahead: None,
         edition: None,
+        recent_sales: Vec::new(),
     };
     Ok((cursor, ignored))
 }

@@ -18,7 +18,7 @@ use ringtail_proto::{CurrencyCode, is_placeholder_id};
 use ringtail_table::{Header, Notation, Row, Rows, Table, TableError, preview};
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::amount_scope::AmountScope;
+pub(crate) use self::{amount_scope::AmountScope, placeholders::RecentSales};
 use self::{
     cells::Cells,
     columns::{Columns, TableSchema},
@@ -235,7 +235,7 @@ impl TableChunk {
         let mut statements = cursor
             .edition
             .map(|edition| StatementWriter::new(edition, cursor.amount_scope));
-        let mut order_ids = placeholders::DerivedOrderIds::default();
+        let mut order_ids = placeholders::DerivedOrderIds::new(&cursor.recent_sales);
         for group in &groups {
             if let Err(error) = group.read(
                 cursor.amount_scope,
@@ -247,6 +247,7 @@ impl TableChunk {
                 sink(error.line, FileRecord::Invalid(error.cause));
             }
         }
+        cursor.recent_sales = order_ids.finish();
         cursor.assumed_currency = cursor.assumed_currency.or(self.assumed_currency.get());
         end
     }

@@ -40,6 +40,8 @@ pub struct SiteRulesInput {
     pub lacks_extras: bool,
     /// True while a node of the ring cannot change orders or tell whether a person is present.
     pub lacks_order_records: bool,
+    /// Whether some node has a feature level below 12, and would not merge the copies of a sale without an order id.
+    pub lacks_plain_sale_records: bool,
     /// The site's secret key for long-lived visitor hashes.
     pub sketch_key: u64,
     /// The settings record of the site.
@@ -68,6 +70,7 @@ pub struct SiteRules {
     pub(crate) hashes_whole_addresses: bool,
     pub(crate) lacks_extras: bool,
     pub(crate) lacks_order_records: bool,
+    pub(crate) lacks_plain_sale_records: bool,
     pub(crate) sketch_key: u64,
     /// The excluded patterns, in the stored spelling of pages.
     pub(crate) excluded_paths: Vec<String>,
@@ -113,6 +116,7 @@ impl SiteRules {
             hashes_whole_addresses: input.hashes_whole_addresses,
             lacks_extras: input.lacks_extras,
             lacks_order_records: input.lacks_order_records || input.lacks_extras,
+            lacks_plain_sale_records: input.lacks_plain_sale_records || input.lacks_order_records,
             sketch_key: input.sketch_key,
             excluded_paths: input
                 .config

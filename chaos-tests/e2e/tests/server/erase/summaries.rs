@@ -1,5 +1,7 @@
 //! Tests that the summaries of expired visits survive a reprocessing, stay out of other surfaces, and are erased.
 
+use std::time::Duration;
+
 use anyhow::ensure;
 use jiff::{SignedDuration, Timestamp};
 use reqwest::Method;
@@ -10,14 +12,17 @@ use super::{
     erasures::{cli, pass_grace_period, wait_for_state},
     events::JANE,
     files::assert_clean,
-    retention::wait_for_rows,
+    retention::{connect, wait_for_rows},
     start,
 };
-use crate::support::{
-    Host,
-    data_search::DataSearch,
-    ring::{BROWSER, SITE},
-    wait_for,
+use crate::{
+    sql,
+    support::{
+        Host,
+        data_search::DataSearch,
+        ring::{BROWSER, SITE},
+        wait_for,
+    },
 };
 
 #[tokio::test]
@@ -100,4 +105,49 @@ async fn a_user_whose_logins_have_expired_remains_one_person_until_she_is_erased
     assert_clean(&DataSearch::new(&[JANE], &[]), &node);
     wait_for_regulars([1, 1]).await;
     wait_for_rows(&node, &token, 1).await;
+}
+
+#[tokio::test]
+async fn days_expire_only_after_an_erasure_and_their_orders_do_not_count_again() {
+    let (node, token) = start(Host::InProcess).await;
+    add_site(&node, SITE).await;
+    let send = async |days: i64, user: &str, order_id: &str| {
+        let time = Timestamp::now() - SignedDuration::from_hours(24 * days);
+        let event = json!({"name": "purchase", "url": format!("https://{SITE}/"), "time": time, "visitor": user, "user_id": user,
+            "user_agent": BROWSER, "order_id": order_id, "revenue": {"amount": 5, "currency": "EUR"}});
+        node.admin(
+            Method::POST,
+            "/api/v1/events",
+            json!({"site": SITE, "events": [event]}),
+        )
+        .await;
+    };
+    for (days, user, order_id) in [(20, JANE, "A1"), (20, "kim", "A2"), (2, JANE, "A3")] {
+        send(days, user, order_id).await;
+    }
+    wait_for_rows(&node, &token, 3).await;
+    let report = async || {
+        let query = json!({"site_id": SITE, "date_range": "all", "metrics": ["orders"]});
+        node.admin(Method::POST, "/api/v2/query", query).await
+    };
+
+    let started = cli(
+        &node,
+        &["erase", "--site", SITE, "--user", JANE, "--detach"],
+    );
+    cli(&node, &["site", "set", SITE, "--archive-days", "10"]);
+    node.run_job("retention").await;
+    assert_eq!(report().await["meta"]["expired_before"], json!(null));
+
+    pass_grace_period(&node).await;
+    wait_for_state(&node, &token, started["id"].as_str().unwrap(), &["done"]).await;
+    node.advance(Duration::from_secs(60)).await;
+    wait_for_rows(&node, &token, 0).await;
+    assert_clean(&DataSearch::new(&[JANE], &[]), &node);
+
+    send(1, "kim", "A2").await;
+    assert_eq!(report().await["results"][0]["metrics"], json!([1]));
+    let client = connect(&node, &token).await;
+    let names = sql::rows(&client, "SELECT name FROM events WHERE revenue IS NULL").await;
+    assert_eq!(names, ["repeated_order"]);
 }

@@ -141,12 +141,19 @@ fn set_name_and_revenue(
 ) -> Result<(), StateError> {
     let time = UnixMillis(event.time_unix_ms);
     let status = match role {
-        EventRole::Order => {
+        EventRole::Order => snapshot.view.copy_status(
+            &event.order_id,
+            &event.name,
+            facts.id,
+            time,
+            &snapshot.reader,
+        )?,
+        EventRole::Mention => Some(CopyStatus::OtherName),
+        EventRole::Plain if facts.has_guessable_id => {
             snapshot
                 .view
-                .copy_status(&event.order_id, facts.id, time, &snapshot.reader)?
+                .plain_sale_status(facts.id, facts.flags, time, &snapshot.reader)?
         }
-        EventRole::Mention => Some(CopyStatus::OtherName),
         _ => None,
     };
     let name = status

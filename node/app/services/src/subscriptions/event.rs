@@ -25,6 +25,7 @@ pub(super) struct StoredFacts {
     /// The revenue in millionths.
     pub(super) amount: Option<(CurrencyCode, i128)>,
     pub(super) rate: Option<EventRate>,
+    pub(super) has_guessable_id: bool,
 }
 
 /// Converts the event at `offset` in a slice, and returns it with its stored values. A deleted site is `None`.
@@ -85,6 +86,9 @@ pub(super) fn to_subscribed_event(
             .as_ref()
             .and_then(|it| Some((CurrencyCode::parse(&it.currency)?, it.amount_micros.into()))),
         rate: extras.as_ref().and_then(|extras| extras.rate.clone()),
+        has_guessable_id: extras
+            .as_ref()
+            .is_some_and(|extras| extras.has_guessable_id),
     };
     if let Some(extras) = extras {
         subscribed = with_extras(subscribed, extras);

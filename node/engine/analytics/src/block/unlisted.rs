@@ -1,5 +1,5 @@
-//! Unlisted events, which exist only in sums. A visit lists only its first thousand events per hour, and none that
-//! predate event lists.
+//! Unlisted events, which exist only in sums. A visit lists only its orders and its first thousand events per hour, and none
+//! that predate event lists.
 
 use ringtail_proto::HourStart;
 

@@ -409,10 +409,16 @@ impl VisitBlock {
     #[inline]
     pub fn counts(&self, segment: &BlockSegment) -> SegmentTotals {
         let kinds = self.kinds(segment);
-        // Count all four kinds in one pass with 16 bits each. A segment lists at most 1,000 events.
+        // Count all four kinds in one pass with 16 bits each. Only a segment with very many orders needs more.
         let counts = kinds.iter().map(|kind| 1_u64 << (kind % 4 * 16));
         let counts = counts.fold(0, u64::wrapping_add);
-        let count = |kind: EventKind| u32::from((counts >> (kind_code(kind) * 16)) as u16);
+        let count = |kind: EventKind| match u16::try_from(kinds.len()) {
+            Ok(_) => u32::from((counts >> (kind_code(kind) * 16)) as u16),
+            Err(_) => kinds
+                .iter()
+                .map(|it| u32::from(*it == kind_code(kind)))
+                .sum(),
+        };
         SegmentTotals {
             events: kinds.len() as u32 - count(EventKind::Engagement),
             pageviews: count(EventKind::Pageview),

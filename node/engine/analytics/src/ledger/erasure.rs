@@ -40,6 +40,13 @@ impl LedgerErasure {
                 stored.orders.get(row, rows)?,
                 without.orders.get(row, &no_rows)?,
             );
+            // Without the other copy, a sale with a key has no record from which its new status could be read.
+            let (_, record) = stored.order_at(*key, rows)?;
+            if record.is_plain_sale() && record.is_keyed() && before != after {
+                return Err(PlanError::Unsupported(
+                    "a sale has copies with and without a key",
+                ));
+            }
             let copy_statuses = before.copy_statuses();
             let changes_visit = after
                 .copy_statuses()

@@ -8,7 +8,7 @@ use super::{
     BUYER_ROWS, CopyStatus, Sale, SenderKind, Sighting, VisitorLink,
     order::{Order, OrderEvent},
     order_ids::namesake_id,
-    order_mark, sales_row,
+    order_mark, sales_row, spellings,
 };
 use crate::{SiteView, StateError, id_hash::IdMap};
 
@@ -119,13 +119,14 @@ impl SiteView {
         Ok(self.ledger.find_order(order_id, rows)?.1.details())
     }
 
-    /// Returns the way in which reports count the copy of an order with this id and time, or `None` if the order is unknown.
+    /// Returns the way in which reports count the copy of an order with this name, id and time, or `None` if the order is unknown.
     ///
     /// # Errors
     /// Fails if a row cannot be read.
     pub fn copy_status(
         &self,
         order_id: &str,
+        name: &str,
         id: EventId,
         time: UnixMillis,
         rows: &dyn RowReader,
@@ -137,6 +138,14 @@ impl SiteView {
                     return Ok(Some(status));
                 }
                 default = Some(CopyStatus::Repeat);
+            }
+        }
+        if default.is_none() && time >= self.expiry().deleted_before() {
+            for id in spellings(order_id, &[]) {
+                default = default.or(self
+                    .ledger
+                    .expired_id(id, rows)?
+                    .map(|it| it.status_of(name)));
             }
         }
         Ok(default)

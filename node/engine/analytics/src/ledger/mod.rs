@@ -2,6 +2,7 @@
 //! visitors and users. It also holds the daily totals that were imported from other products.
 
 mod erasure;
+mod expired_orders;
 mod expired_sales;
 mod imported;
 mod lookup;
@@ -9,6 +10,7 @@ mod merged_users;
 mod order;
 mod order_ids;
 mod person;
+mod plain_sales;
 mod sale;
 mod summary;
 mod table;
@@ -23,6 +25,8 @@ use std::{
 use ringtail_proto::{HourStart, LogIndex, RowReader, RowWrite, SiteRow};
 
 pub(crate) use erasure::{LedgerErasure, LedgerKeys};
+pub(crate) use expired_orders::EXPIRED_ORDER_ROWS;
+use expired_orders::ExpiredId;
 use expired_sales::ExpiredSales;
 pub use expired_sales::{SalesKind, SalesTotal};
 use imported::ImportedRows;
@@ -34,6 +38,7 @@ pub(crate) use order::{Order, OrderEvent, OrderInput, SenderKind, Statement};
 pub(crate) use order_ids::spellings;
 pub use person::VisitorLink;
 pub(crate) use person::{Join, LinkTrust, Person, UserEvent, VisitorKind};
+pub(crate) use plain_sales::PlainSale;
 pub use ringtail_proto::subject_hash::key_of;
 pub use sale::{ReportingCurrency, Sale, SaleOrigin};
 pub(crate) use summary::SUMMARY_ROWS;
@@ -76,6 +81,7 @@ pub(crate) struct Ledger {
     people: Table<Person>,
     visitors: Table<Visitor>,
     expired: Table<ExpiredSales>,
+    expired_orders: Table<Option<ExpiredId>>,
     summaries: Table<Vec<Summary>>,
     /// The number of items in the changed sales.
     unsaved_items: usize,
@@ -256,6 +262,7 @@ impl Ledger {
             + self.people.unsaved_rows()
             + self.visitors.unsaved_rows()
             + self.expired.unsaved_rows()
+            + self.expired_orders.unsaved_rows()
             + self.summaries.unsaved_rows()
             + self.imported.unsaved_rows()
     }
@@ -283,6 +290,7 @@ impl Ledger {
             writes.extend(ledger.people.writes());
             writes.extend(ledger.visitors.writes());
             writes.extend(ledger.expired.writes());
+            writes.extend(ledger.expired_orders.writes());
             writes.extend(ledger.summaries.writes());
             writes.extend(ledger.imported.writes());
             *ledger = Arc::new(Self::stored_at(ledger.changed_at));

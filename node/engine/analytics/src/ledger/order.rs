@@ -125,6 +125,15 @@ impl OrderOutcome {
 }
 
 impl Order {
+    /// The name of a copy whose own name the ledger does not have.
+    pub(super) const DEFAULT_NAME: &str = "purchase";
+
+    /// Returns the name of one of the order's copies.
+    pub(super) fn name_of(&self, copy: SaleOrigin) -> &str {
+        let statement = self.statements().find(|it| it.event.origin() == copy);
+        statement.map_or(Self::DEFAULT_NAME, |it| &it.name)
+    }
+
     /// Creates the row that refers to the order with this id.
     pub(super) fn alias_of(id: &str) -> Self {
         Self {
@@ -142,6 +151,22 @@ impl Order {
     /// Returns true if the rules of level 9 apply to the order.
     pub(crate) const fn is_record(&self) -> bool {
         self.record.is_some()
+    }
+
+    /// Returns true if the order was placed with a key.
+    pub(super) fn is_keyed(&self) -> bool {
+        self.copies.iter().any(|copy| copy.is_trusted)
+            || self.record.as_ref().is_some_and(OrderRecord::is_keyed)
+    }
+
+    /// Returns false if the ledger has only refunds and updates of the order.
+    pub(super) fn has_placement(&self) -> bool {
+        !self.copies.is_empty() || self.statements().any(|it| it.placed_ms.is_some())
+    }
+
+    /// Returns true if the record merges the copies of a sale that is not an order.
+    pub(super) fn is_plain_sale(&self) -> bool {
+        self.statements().any(|it| it.details.is_plain_sale)
     }
 
     pub(super) fn stored_id(&self) -> &str {
@@ -266,7 +291,7 @@ impl Order {
     pub(super) fn sales(&self) -> Vec<Sale> {
         let order = self.placed();
         let mut sales = self.refund_sales(&self.counted_refunds(order.as_ref()), order.as_ref());
-        sales.extend(order);
+        sales.extend(order.filter(|order| !order.is_plain));
         sales
     }
 

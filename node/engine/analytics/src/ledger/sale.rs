@@ -32,12 +32,15 @@ pub struct Sale {
     /// The currency of the items' prices.
     pub item_currency: Option<CurrencyCode>,
     /// The sender's rate for the currency of `amount`.
-    pub(super) rate: Option<EventRate>,
+    pub(crate) rate: Option<EventRate>,
     /// The time whose rate applies if the sender supplied none.
     pub(super) rate_time: UnixMillis,
     /// In the [status](super::CopyStatus) of a copy without a key, the properties that take precedence over the copy's own.
     #[serde(skip)]
     pub keyed_properties: BTreeMap<String, String>,
+    /// In the status of a copy, whether the sale is not an order. Such a sale is never stored in a row of sales.
+    #[serde(skip)]
+    pub(crate) is_plain: bool,
 }
 
 /// The event that represents an order in a visit.

@@ -266,7 +266,7 @@ fn add_rare(sections: &Sections, rows: &mut [StoredRow]) -> Result<(), RowError>
         unpack_or_default(&sections.unpack(HourSection::Sums as usize)?)?;
     for (number, until_ms, sums) in sums {
         let segment = &mut row(rows, number)?.segment;
-        segment.list.truncate_at(until_ms);
+        segment.list.restore_limit(until_ms);
         segment.sums = sums.map(Box::new);
     }
     Ok(())

@@ -248,6 +248,17 @@ impl GenerationState {
         self.state.load_hot_state(rows)
     }
 
+    /// See [`SiteState::merge_late_orders`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read. The state must then be discarded.
+    pub fn merge_late_orders(&mut self, rows: &dyn RowReader) -> Result<(), StateError> {
+        self.with_rows(rows, |generation, rows| {
+            generation.state.merge_late_orders(rows)
+        })
+    }
+
     /// See [`SiteState::state_hash`].
     ///
     /// # Errors

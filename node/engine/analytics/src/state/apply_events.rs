@@ -10,16 +10,17 @@ use ringtail_proto::{
 
 use super::{
     batch_tables::BatchTables,
+    copies::CopyChange,
     duplicates::keyed_marker,
     error::StateError,
     event_fields::EventFields,
     imports::MarkVerdict,
-    orders::{CopyChange, LedgerEffect},
+    orders::LedgerEffect,
     resolve::{BatchPositions, decide_time, effective_time, resolve},
     site_state::{LATE_EVENTS_HARD_MAX, SiteState},
     value_caps::ValueLimit,
 };
-use crate::{RewrittenEvents, Summary};
+use crate::{CopyStatus, RewrittenEvents, Summary, visit::attendance::Attendance};
 
 /// The data that the events of one slice share while they are applied.
 struct SliceState {
@@ -104,7 +105,7 @@ impl SiteState {
             };
             verdicts.push(verdict);
         }
-        self.update_orders(&slice.order_updates, rows)?;
+        self.update_copies(&slice.order_updates, rows)?;
         if self.late.len() >= LATE_EVENTS_HARD_MAX {
             self.merge_late(rows)?;
             self.is_checkpoint_requested = true;
@@ -186,7 +187,7 @@ impl SiteState {
         };
         let role = fields.role();
         let LedgerEffect { verdict, own_copy } =
-            self.add_to_ledger(&fields, role, &mut slice.order_updates, rows)?;
+            self.add_to_ledger(&fields, role, is_known, &mut slice.order_updates, rows)?;
         match verdict {
             Verdict::Dropped(reason) => return Ok(self.drop_event(reason)),
             Verdict::Duplicate | Verdict::Summary => return Ok(verdict),
@@ -245,6 +246,12 @@ impl SiteState {
             &mut slice.positions,
         );
         if let Some(copy) = own_copy {
+            // Like a server's copy of an order, the further copy of another sale makes no visit of its own.
+            if copy.status == CopyStatus::Repeat
+                && fields.plain_sale().is_some_and(|it| it.is_keyed)
+            {
+                event.attendance = event.attendance.max(Attendance::Remote);
+            }
             copy.apply(
                 event.kind,
                 &mut event.name,

@@ -73,6 +73,7 @@ impl SiteState {
         );
         self.dirty_since = None;
         self.incomplete_since = None;
+        self.merged_late = 0;
         self.is_checkpoint_requested = false;
         Ok(writes)
     }

@@ -7,33 +7,51 @@ use ringtail_proto::{EventFlags, RowReader};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{error::StateError, event_fields::EventFields, site_state::SiteState};
+use crate::rows::framing::pack_plain;
 
 /// Returns the marker of an id that came with a key. Rows store markers, so their computation must never change.
 pub(super) fn keyed_marker(id: u64) -> u64 {
     xxh3_64_with_seed(b"keyed", id)
 }
 
-/// Returns the marker of an id that came without a key, and the marker of the content with which it came.
-fn keyless_markers(event: &EventFields<'_>) -> [u64; 2] {
+/// Returns the marker of an id that came without a key.
+fn keyless_marker(id: u64) -> u64 {
+    xxh3_64_with_seed(b"keyless", id)
+}
+
+/// Returns the marker of an event's name, user and properties.
+fn description_marker(event: &EventFields<'_>) -> u64 {
     let name = xxh3_64_with_seed(event.name, event.id);
-    // A browser knows less about a sale than the server does, so the amount alone identifies it.
-    let content = match event.revenue {
-        Some((currency, micros)) => {
-            xxh3_64_with_seed(currency.bytes(), name ^ micros.cast_unsigned())
-        }
-        None => event
-            .properties
-            .iter()
-            .map(|(key, value)| xxh3_64_with_seed(value, xxh3_64_with_seed(key, name)))
-            .fold(xxh3_64_with_seed(event.user_id, name), u64::wrapping_add),
+    let properties = event.properties.iter();
+    properties
+        .map(|(key, value)| xxh3_64_with_seed(value, xxh3_64_with_seed(key, name)))
+        .fold(xxh3_64_with_seed(event.user_id, name), u64::wrapping_add)
+}
+
+/// Returns the marker of the content of an event without a record in the ledger. A browser knows less about a sale than the
+/// server does, so the amount alone identifies it.
+fn content_marker(event: &EventFields<'_>) -> u64 {
+    let Some((currency, micros)) = event.revenue else {
+        return description_marker(event);
     };
-    [xxh3_64_with_seed(b"keyless", event.id), content]
+    let name = xxh3_64_with_seed(event.name, event.id);
+    xxh3_64_with_seed(currency.bytes(), name ^ micros.cast_unsigned())
+}
+
+/// Returns the marker of everything that the record of a sale takes from a copy with a key, if the event is such a sale.
+fn sale_marker(event: &EventFields<'_>) -> Option<u64> {
+    let extras = event.plain_sale().and(event.extras.as_ref())?;
+    let sale = pack_plain(&(event.revenue, &extras.rate, &extras.items));
+    Some(xxh3_64_with_seed(&sale, description_marker(event)))
 }
 
 /// Returns the markers that an accepted event adds to the index.
 pub(super) fn markers_of(event: &EventFields<'_>) -> impl Iterator<Item = u64> + use<> {
     let flags = EventFlags(event.flags);
-    let keyless = flags.has_keyless_id().then(|| keyless_markers(event));
+    let keyless = flags.has_keyless_id().then(|| {
+        let content = sale_marker(event).unwrap_or_else(|| content_marker(event));
+        [keyless_marker(event.id), content]
+    });
     keyless
         .into_iter()
         .flatten()
@@ -67,11 +85,16 @@ impl SiteState {
         if flags.uses_order_records() && self.is_new_keyed_sale(event, rows)? {
             return Ok(true);
         }
-        let [keyless, content] = keyless_markers(event);
-        Ok(flags.has_keyed_id()
-            && self.knows_id(keyless, own_time_ms, rows)?
-            && !self.knows_id(content, own_time_ms, rows)?
-            && !self.knows_id(keyed_marker(event.id), own_time_ms, rows)?)
+        if !flags.has_keyed_id() || !self.knows_id(keyless_marker(event.id), own_time_ms, rows)? {
+            return Ok(false);
+        }
+        let markers = [keyed_marker(event.id), content_marker(event)];
+        for marker in markers.into_iter().chain(sale_marker(event)) {
+            if self.knows_id(marker, own_time_ms, rows)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Adds an accepted event to the index. `is_known` is whether the index had its id.

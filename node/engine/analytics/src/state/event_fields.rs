@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::batch_tables::BatchTables;
-use crate::{visit::derive::VISIT_HOURS_MAX, zone::HOUR_MS};
+use crate::{ledger::PlainSale, visit::derive::VISIT_HOURS_MAX, zone::HOUR_MS};
 
 /// A billion units of any currency.
 const REVENUE_MICROS_MAX: u64 = 1_000_000_000_000_000;
@@ -133,6 +133,16 @@ impl<'a> EventFields<'a> {
             self.revenue.is_some(),
             !self.user_id.is_empty(),
         )
+    }
+
+    /// Returns the event as a sale that is not an order, if another sender can have a copy of it.
+    pub(super) fn plain_sale(&self) -> Option<PlainSale> {
+        let has_guessable_id = self.extras.as_ref().is_some_and(|it| it.has_guessable_id);
+        (has_guessable_id && self.role() == EventRole::Plain).then(|| PlainSale {
+            id: self.id,
+            time_ms: self.time_ms,
+            is_keyed: EventFlags(self.flags).has_keyed_id(),
+        })
     }
 
     pub(super) fn presence(&self) -> Presence {

@@ -15,7 +15,7 @@ use ringtail_proto::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{error::StateError, site_state::SiteState, view::SiteView};
+use super::{copies::CopyChange, error::StateError, site_state::SiteState, view::SiteView};
 use crate::{
     DAY_MS, Dimension, HOUR_MS, HourRollup, RollUpError,
     cell::{expired_totals, remove_rollups_covering},
@@ -127,15 +127,33 @@ impl SiteView {
         command: &mut stored::Expiry,
         rows: &dyn RowReader,
     ) -> Result<(), StateError> {
-        if let Some(end_ms) = command.expired_before_ms {
-            let next = ExpiryBounds {
-                expired_before: HourStart(end_ms),
-                ..self.expiry()
-            };
-            command.sales = self
-                .encode_sales_totals(self.expiry().deleted_before()..next.deleted_before(), rows)?;
+        if let Some(end) = self.deleted_before_after(command) {
+            command.sales = self.encode_sales_totals(self.expiry().deleted_before()..end, rows)?;
         }
         Ok(())
+    }
+
+    /// Returns the commands that must precede one from [`Self::next_expiry`], so that the orders that it deletes do not count
+    /// again. They require feature level 12.
+    ///
+    /// # Errors
+    /// Fails if a row cannot be read.
+    pub fn order_id_commands(
+        &self,
+        command: &stored::Expiry,
+        rows: &dyn RowReader,
+    ) -> Result<Vec<stored::Expiry>, StateError> {
+        self.deleted_before_after(command)
+            .map_or(Ok(Vec::new()), |end| self.expiring_id_commands(end, rows))
+    }
+
+    /// Returns the time before which a command deletes events, if it deletes any.
+    fn deleted_before_after(&self, command: &stored::Expiry) -> Option<UnixMillis> {
+        let next = ExpiryBounds {
+            expired_before: HourStart(command.expired_before_ms?),
+            ..self.expiry()
+        };
+        Some(next.deleted_before())
     }
 }
 
@@ -155,6 +173,13 @@ impl SiteState {
         }
         // On every replica, a late event must find the visits that existed when it was accepted.
         self.merge_late(rows)?;
+        if !command.order_ids.is_empty() {
+            let copies = self
+                .ledger_mut()
+                .add_expiring_ids(&command.order_ids, rows)?;
+            let changes = Vec::from_iter(copies.into_iter().map(CopyChange::after_expiry));
+            self.update_copies(&changes, rows)?;
+        }
         let hours = self.expiry.applied.expired_before..expired_before;
         let mut totals = Vec::new();
         for total in &command.totals {

@@ -5,9 +5,24 @@ use ringtail_proto::{HourStart, RowReader, UnixMillis};
 use super::{
     error::StateError, hour_cache::HourCache, kept_sources::ChangedVisits, site_state::SiteState,
 };
-use crate::visit::applied_event::AppliedEvent;
+use crate::visit::{applied_event::AppliedEvent, hit_sum::HitKind};
 
 impl SiteState {
+    /// Merges the late events if one of them represents an order. The ledger has that order already, so a report would
+    /// otherwise count it without its visit. Call this before [`Self::view`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read. The state must then be discarded.
+    pub fn merge_late_orders(&mut self, rows: &dyn RowReader) -> Result<(), StateError> {
+        let values = self.interner.values();
+        let mut details = self.late.iter().filter_map(|it| values.details(it.details));
+        if details.any(|it| it.has(HitKind::ORDER)) {
+            self.merge_late(rows)?;
+        }
+        Ok(())
+    }
+
     /// Joins all late events to the visits around them. The runs that this loads stay in memory until the next
     /// checkpoint writes them.
     pub(super) fn merge_late(&mut self, rows: &dyn RowReader) -> Result<(), StateError> {
@@ -15,6 +30,7 @@ impl SiteState {
             return Ok(());
         }
         let mut late = std::mem::take(&mut self.late);
+        self.merged_late += late.len();
         late.sort_by_key(|event| (event.time_ms, event.id));
         let hot_from = self.hot_from.unwrap_or(HourStart(i64::MIN));
         let mut store = HourCache::new(rows);

@@ -5,6 +5,7 @@ mod apply_events;
 mod batch_tables;
 mod capped_hours;
 mod checkpoint;
+mod copies;
 mod duplicates;
 mod erasure;
 pub(crate) mod error;

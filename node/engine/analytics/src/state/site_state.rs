@@ -53,6 +53,8 @@ pub struct SiteState {
     pub(super) rewrite_log: RewriteLog,
     /// Accepted events that belong to stored hours. Every checkpoint empties this list.
     pub(super) late: Vec<AppliedEvent>,
+    /// The number of late events that have joined their visits in memory. Rollups lack them until the next checkpoint.
+    pub(super) merged_late: usize,
     /// The first entry with an event that the stored rows should reflect but do not yet.
     pub(super) incomplete_since: Option<LogIndex>,
     pub(super) dedup: Dedup,
@@ -103,6 +105,7 @@ impl SiteState {
             stale: BTreeSet::new(),
             rewrite_log: RewriteLog::default(),
             late: Vec::new(),
+            merged_late: 0,
             incomplete_since: None,
             dedup: Dedup::default(),
             lines: ImportedLines::default(),
@@ -167,7 +170,7 @@ impl SiteState {
     /// Returns the number of late events that wait for the next checkpoint.
     #[must_use]
     pub fn pending_late(&self) -> usize {
-        self.late.len()
+        self.late.len() + self.merged_late
     }
 
     /// Returns whether reports lack the effect of an accepted event until the next checkpoint.
@@ -181,7 +184,7 @@ impl SiteState {
     #[must_use]
     pub fn needs_checkpoint(&self) -> bool {
         self.is_checkpoint_requested
-            || self.late.len() >= LATE_EVENTS_MAX
+            || self.pending_late() >= LATE_EVENTS_MAX
             || self.ledger.needs_checkpoint()
             || self
                 .journal

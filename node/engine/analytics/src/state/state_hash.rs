@@ -8,7 +8,7 @@ use ringtail_proto::{HourStart, RowReader, SiteRow};
 use super::{RowChanges, error::StateError, site_state::SiteState};
 use crate::{
     REMAINDER, ValueId, Values,
-    ledger::{BUYER_ROWS, LEDGER_ROWS, SUMMARY_ROWS},
+    ledger::{BUYER_ROWS, EXPIRED_ORDER_ROWS, LEDGER_ROWS, SUMMARY_ROWS},
     rows::{stored_hour::StoredHour, stored_row::rows_of_run},
     visit::{hit_sum::HitKind, remap::Remap},
 };
@@ -124,6 +124,7 @@ fn visit_stored(
         LEDGER_ROWS,
         SUMMARY_ROWS,
         BUYER_ROWS,
+        EXPIRED_ORDER_ROWS,
     ] {
         rows.range(from, to, &mut |row, bytes| {
             let Err(error) = visit_row(row, &bytes, expired_before, visit) else {
@@ -160,6 +161,7 @@ fn visit_row(
         | SiteRow::ExpiredSales(_) => {
             visit(Item::Totals(hash_of(&[bytes])));
         }
+        SiteRow::ExpiredOrder(key) => visit(Item::Totals(hash_of(&[&key.to_le_bytes(), bytes]))),
         SiteRow::ImportedTotals(date, number) => {
             let (date, number) = (date.0.to_le_bytes(), number.to_le_bytes());
             visit(Item::Totals(hash_of(&[&date, &number, bytes])));

@@ -118,7 +118,7 @@ impl SiteState {
             erasures: self.erasures.clone(),
             rewrite_log: self.rewrite_log.clone(),
             is_dirty: self.dirty_since.is_some(),
-            pending_late: self.late.len(),
+            pending_late: self.pending_late(),
             incomplete_since: self.incomplete_since,
             imports: self.imports.clone(),
             dropped: self.dropped.clone(),

@@ -40,6 +40,10 @@ impl Details {
         });
     }
 
+    pub(crate) fn has(&self, kind: HitKind) -> bool {
+        self.values.iter().any(|detail| detail.kind == kind)
+    }
+
     pub(crate) fn remove(&mut self, kind: HitKind) {
         self.values.retain(|detail| detail.kind != kind);
     }

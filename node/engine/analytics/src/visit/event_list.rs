@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{event_kind::EventKind, hit_sum::HitKind, remap::Remap};
-use crate::{ValueId, growth::reserve_one};
+use super::{details::Details, event_kind::EventKind, hit_sum::HitKind, remap::Remap};
+use crate::{ValueId, Values, growth::reserve_one};
 
-/// The maximum number of events that a segment lists. In practice only bots exceed it.
+/// The number of events after which a segment lists only the copies of orders.
 pub(crate) const LISTED_EVENTS_MAX: usize = 1_000;
 
 /// A listed event. Events that are equal in all fields are interchangeable.
@@ -29,14 +29,21 @@ impl ListedEvent {
     fn is_before(&self, limit_ms: u32) -> bool {
         self.offset_ms.max(1) < limit_ms
     }
+
+    /// Returns whether a list with this limit has the event.
+    fn is_listed(&self, limit_ms: u32, values: &Values) -> bool {
+        let is_exempt = |details: &Details| details.has(HitKind::ALWAYS_LISTED);
+        self.is_before(limit_ms)
+            || limit_ms > 0 && values.details(self.details).is_some_and(is_exempt)
+    }
 }
 
-/// The events of a segment in order, up to a time limit. It is a commutative monoid: an event beyond the first
-/// [`LISTED_EVENTS_MAX`] of a set is also beyond them in every superset.
+/// The events of a segment in order, up to a time limit from which the copies of orders are exempt. It is a commutative
+/// monoid: an event beyond the first [`LISTED_EVENTS_MAX`] of a set is also beyond them in every superset.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct EventList {
     events: Vec<ListedEvent>,
-    /// Events from this offset on exist only in the segment's sums.
+    /// Events from this offset on exist only in the segment's sums, unless they are exempt.
     until_ms: u32,
 }
 
@@ -86,15 +93,22 @@ impl EventList {
         &self.events
     }
 
-    pub(crate) fn merge(&mut self, other: &Self) {
-        self.truncate_at(other.until_ms);
+    /// Returns the events with an offset.
+    pub(crate) fn events_at(&self, offset_ms: u32) -> impl Iterator<Item = &ListedEvent> {
+        let first = self.events.partition_point(|it| it.offset_ms < offset_ms);
+        let later = self.events.iter().skip(first);
+        later.take_while(move |it| it.offset_ms == offset_ms)
+    }
+
+    pub(crate) fn merge(&mut self, other: &Self, values: &Values) {
+        self.truncate_at(other.until_ms, values);
         for event in &other.events {
-            self.add(*event);
+            self.add(*event, values);
         }
     }
 
-    pub(crate) fn add(&mut self, event: ListedEvent) {
-        if !event.is_before(self.until_ms) {
+    pub(crate) fn add(&mut self, event: ListedEvent, values: &Values) {
+        if !event.is_listed(self.until_ms, values) {
             return;
         }
         // Events nearly always arrive in order.
@@ -106,27 +120,37 @@ impl EventList {
         self.events.insert(index, event);
         if let Some(first_over) = self.events.get(LISTED_EVENTS_MAX) {
             // Drop all events of that instant, so that the limit depends only on time.
-            self.truncate_at(first_over.offset_ms.max(1));
+            self.truncate_at(first_over.offset_ms.max(1), values);
         }
     }
 
     /// Replaces a listed event with one that has the same time.
     pub(crate) fn replace(&mut self, old: ListedEvent, new: ListedEvent) {
-        if let Some(event) = self.events.iter_mut().find(|event| **event == old) {
+        let first = self
+            .events
+            .partition_point(|it| it.offset_ms < old.offset_ms);
+        let end = self
+            .events
+            .partition_point(|it| it.offset_ms <= old.offset_ms);
+        let simultaneous = self.events.get_mut(first..end).unwrap_or_default();
+        if let Some(event) = simultaneous.iter_mut().find(|event| **event == old) {
             *event = new;
-            self.events.sort_unstable();
+            simultaneous.sort();
         }
     }
 
-    /// Drops the events from this offset on.
-    pub(crate) fn truncate_at(&mut self, until_ms: u32) {
+    /// Drops the events from this offset on, unless they are exempt.
+    pub(crate) fn truncate_at(&mut self, until_ms: u32, values: &Values) {
         if until_ms < self.until_ms {
             self.until_ms = until_ms;
-            let listed = self
-                .events
-                .partition_point(|event| event.is_before(until_ms));
-            self.events.truncate(listed);
+            self.events
+                .retain(|event| event.is_listed(until_ms, values));
         }
+    }
+
+    /// Sets the limit with which the list was stored.
+    pub(crate) const fn restore_limit(&mut self, until_ms: u32) {
+        self.until_ms = until_ms;
     }
 
     /// Translates every value id to another dictionary or to the remainder.

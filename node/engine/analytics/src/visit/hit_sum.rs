@@ -43,6 +43,8 @@ impl HitKind {
     pub(crate) const FORMER_GOAL: Self = Self(77);
     /// The properties of a copy of an order before it got those that a key has sent.
     pub(crate) const FORMER_PROPERTIES: Self = Self(78);
+    /// The event is exempt from the limit on the listed events of a visit. This kind has no value.
+    pub(crate) const ALWAYS_LISTED: Self = Self(79);
 
     pub(crate) const fn has_cells(self) -> bool {
         self.0 < Self::UNCOUNTED.0
@@ -75,7 +77,7 @@ impl HitKind {
     }
 }
 
-/// The sums for one dimension value. They only grow, so they can be added in any order.
+/// The sums for one dimension value. They can be added in any order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct HitSum {
     pub(crate) kind: HitKind,
@@ -121,6 +123,18 @@ impl HitSum {
         for money in other.revenue() {
             self.add_revenue(*money);
         }
+    }
+
+    /// Subtracts the events of a part of these sums, and their revenue.
+    pub(crate) fn subtract_events(&mut self, part: &Self) {
+        self.events = self.events.saturating_sub(part.events);
+        self.pageviews = self.pageviews.saturating_sub(part.pageviews);
+        if let Some(revenue) = &mut self.revenue {
+            for money in part.revenue() {
+                money::subtract(&mut revenue.sums, *money);
+            }
+        }
+        self.revenue.take_if(|revenue| revenue.sums.is_empty());
     }
 
     pub(crate) fn add_revenue(&mut self, money: Money) {

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     applied_event::AppliedEvent,
     event_kind::EventKind,
-    event_list::{EventList, LISTED_EVENTS_MAX},
+    event_list::{EventList, LISTED_EVENTS_MAX, ListedEvent},
     hit_sum::HitSelection,
     origin::Origin,
     remap::Remap,
@@ -92,9 +92,9 @@ impl VisitSegment {
             sums.views.add(&listed, self.hour, hash);
         }
         if event.is_listed {
-            self.list.add(listed)
+            self.list.add(listed, values)
         } else {
-            self.list.truncate_at(0)
+            self.list.truncate_at(0, values)
         }
     }
 
@@ -114,7 +114,15 @@ impl VisitSegment {
                 None => EntryExitViews::from_events_hashed(other.list.events(), other.hour, values),
             });
         }
-        self.list.merge(&other.list);
+        self.list.merge(&other.list, values);
+    }
+
+    /// Replaces a listed event with one that differs only in its name and its details.
+    pub(crate) fn replace(&mut self, old: ListedEvent, new: ListedEvent, values: &Values) {
+        if let Some(sums) = &mut self.sums {
+            sums.sums.replace(&old, &new, values);
+        }
+        self.list.replace(old, new);
     }
 
     /// Returns the sums over all events, with at least the selected hits.

@@ -120,6 +120,33 @@ impl EventSums {
         }
     }
 
+    /// Replaces an event of these sums with one that differs only in its name and its details.
+    pub(crate) fn replace(&mut self, old: &ListedEvent, new: &ListedEvent, values: &Values) {
+        let mut removed = Self::default();
+        removed.add_counted(old, values, HitSelection::All);
+        self.events = self.events.saturating_sub(removed.events);
+        self.pageviews = self.pageviews.saturating_sub(removed.pageviews);
+        self.interactions = self.interactions.saturating_sub(removed.interactions);
+        self.goals = self.goals.saturating_sub(removed.goals);
+        for money in &removed.revenue {
+            money::subtract(&mut self.revenue, *money);
+        }
+        // Removing a hit from a full table would let a value that was counted in the remainder get a hit of its own.
+        let is_full = self.hits.len() >= SEGMENT_HITS_MAX;
+        for hit in &removed.hits {
+            let position = self.find(hit.kind, hit.value);
+            let position = position.or_else(|_| self.find(hit.kind, REMAINDER));
+            if let Some(known) = position.ok().and_then(|it| self.hits.get_mut(it)) {
+                known.subtract_events(hit);
+            }
+        }
+        self.add_counted(new, values, HitSelection::All);
+        if !is_full {
+            self.hits
+                .retain(|hit| *hit != HitSum::new(hit.kind, hit.value));
+        }
+    }
+
     pub(crate) fn merge(&mut self, other: &Self) {
         self.events = self.events.saturating_add(other.events);
         self.pageviews = self.pageviews.saturating_add(other.pageviews);

@@ -176,13 +176,13 @@ impl AnalysisContext<'_> {
                 "unlisted",
                 unlisted,
                 true,
-                "Only the first 1,000 events of a visit in one hour are stored individually.",
+                "Only the orders and the first 1,000 events of a visit in one hour are stored individually.",
             ),
             (
                 "pending_late",
                 self.replica.source.pending_late() as u64,
                 true,
-                "They arrived late and will appear within about 10 minutes.",
+                "They arrived late and will appear after the next checkpoint.",
             ),
         ];
         let reasons = reasons.into_iter().filter(|(_, count, ..)| *count > 0);

@@ -26,6 +26,7 @@ mod people;
 mod periods;
 mod properties;
 mod realtime;
+mod sale_copies;
 mod sales;
 mod series;
 mod shop;

@@ -59,6 +59,8 @@ pub(crate) struct Hit {
     flags: u32,
     user: Option<&'static str>,
     extras: EventExtras,
+    /// The id that the sender chose.
+    id: Option<u64>,
 }
 
 /// Creates a page view at an RFC 3339 instant.
@@ -81,6 +83,7 @@ pub(crate) fn hit(time: &str, visitor: u64, page: &str) -> Hit {
         flags: EventFlags::EVENT_LISTS,
         user: None,
         extras: EventExtras::default(),
+        id: None,
     }
 }
 
@@ -155,7 +158,8 @@ impl Hit {
         self.flags |= EventFlags::EXTRAS
             | EventFlags::ORDER_RECORDS
             | EventFlags::KEYED_ORDERS
-            | EventFlags::GUESSED_IDS;
+            | EventFlags::GUESSED_IDS
+            | EventFlags::LISTED_ORDERS;
         self
     }
 
@@ -206,9 +210,21 @@ impl Hit {
         self
     }
 
+    /// Makes the hit a sale without an order id, under an event id that its sender chose.
+    pub(crate) fn with_guessable_id(mut self, id: u64, is_keyed: bool) -> Self {
+        self.flags |= if is_keyed {
+            EventFlags::KEYED_ID
+        } else {
+            EventFlags::KEYLESS_ID
+        };
+        self.extras.has_guessable_id = true;
+        self.id = Some(id << 32);
+        self
+    }
+
     fn event(&self, id: u64) -> Event {
         Event {
-            id: EventId(u128::from(id) + 1),
+            id: EventId(u128::from(self.id.unwrap_or(id)) + 1),
             visitor: VisitorId(self.visitor + 1_000),
             visitor_previous: None,
             extras: self.extras.encode(),
@@ -382,10 +398,19 @@ impl TestSite {
                 &self.rows,
             )
             .unwrap();
+        // A node does this before it takes a view.
+        self.state.merge_late_orders(&self.rows).unwrap();
     }
 
     /// Stores and returns the summaries of the days before an instant.
     pub(crate) fn summarize(&mut self, before: &str) -> Vec<Summary> {
+        let (summaries, is_complete) = self.summarize_within_limits(before);
+        assert!(is_complete);
+        summaries
+    }
+
+    /// Like [`Self::summarize`], and returns whether no summary is missing.
+    pub(crate) fn summarize_within_limits(&mut self, before: &str) -> (Vec<Summary>, bool) {
         self.checkpoint();
         let replica = ReplicaView {
             source: &self.state.view(),
@@ -396,9 +421,8 @@ impl TestSite {
             .reports
             .summarize(&self.info, replica, millis(before), &|| false)
             .unwrap();
-        assert!(is_complete);
         self.store(&summaries);
-        summaries
+        (summaries, is_complete)
     }
 
     pub(crate) fn store(&mut self, summaries: &[Summary]) {
@@ -457,11 +481,15 @@ impl TestSite {
             let Some(mut expiry) = next.unwrap() else {
                 return commands;
             };
+            let mut next = Vec::new();
             if keeps_sales {
                 view.add_sales_totals(&mut expiry, &self.rows).unwrap();
+                next = view.order_id_commands(&expiry, &self.rows).unwrap();
             }
-            commands.push(Change::Expiry(expiry.clone()));
-            self.command(Change::Expiry(expiry));
+            for command in next.into_iter().chain([expiry]).map(Change::Expiry) {
+                commands.push(command.clone());
+                self.command(command);
+            }
             self.checkpoint();
         }
     }

@@ -208,3 +208,24 @@ fn refunds_under_a_filter_on_the_events_of_an_expired_visit_are_not_exact() {
         assert_eq!(site.query(query)["meta"]["is_exact"], is_exact);
     }
 }
+
+#[test]
+fn orders_beyond_the_limits_of_an_analysis_expire_without_summaries_and_keep_their_totals() {
+    let sales = (0..20).flat_map(|number| {
+        let order = view(2, number)
+            .named("purchase")
+            .with_revenue("EUR", 9_000_000)
+            .with_extras(json!({"order_id": format!("A{number}")}));
+        [order.clone().named("refund").later(10 * 86_400), order]
+    });
+    let mut site = site_with(&Vec::from_iter(sales.chain([view(20, 99)])));
+    let totals = || json!({"site_id": "example.com", "date_range": ["2026-03-01", "2026-03-31"], "metrics": ["orders", "refunds"]});
+    let expected = site.table(totals());
+    site.reports.limit_rows(10);
+    assert_eq!(
+        site.summarize_within_limits(&midnight(10)),
+        (Vec::new(), false)
+    );
+    site.expire_with(&midnight(10), true);
+    assert_eq!(site.table(totals()), expected);
+}

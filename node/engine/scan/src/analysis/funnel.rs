@@ -172,7 +172,7 @@ impl FunnelFold {
                 .get(visit.first_event as usize..)
                 .unwrap_or_default();
             events.extend(
-                (visit.first_event..visit.first_event + u32::from(visit.event_count))
+                (visit.first_event..visit.first_event + visit.event_count)
                     .zip(recorded)
                     .map(|(index, event)| FunnelEvent {
                         time_ms: visit.key.start_ms + i64::from(event.offset_ms),

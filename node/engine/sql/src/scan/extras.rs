@@ -6,7 +6,7 @@ use datafusion::arrow::{
     array::{ArrayRef, AsArray as _, StringViewArray, StringViewBuilder},
     datatypes::Int32Type,
 };
-use ringtail_proto::{EventExtras, EventRate};
+use ringtail_proto::EventExtras;
 use serde_json::Value;
 
 /// Returns one field of each row, or NULL if the row does not have it. Each distinct object is parsed at most once.
@@ -28,17 +28,11 @@ pub(super) fn texts(extras: &ArrayRef, field: &str) -> StringViewArray {
     texts.finish()
 }
 
-/// Returns the exchange rate that the sender of a row stated.
-pub(super) fn rate(extras: &ArrayRef, row: usize) -> Option<EventRate> {
+/// Returns all extras of a row.
+pub(super) fn of_row(extras: &ArrayRef, row: usize) -> Option<EventExtras> {
     let extras = extras.as_dictionary_opt::<Int32Type>()?;
-    EventExtras::decode(
-        extras
-            .values()
-            .as_string::<i32>()
-            .value(extras.key(row)?)
-            .as_bytes(),
-    )?
-    .rate
+    let objects = extras.values().as_string::<i32>();
+    EventExtras::decode(objects.value(extras.key(row)?).as_bytes())
 }
 
 fn read_field(object: &str, field: &str) -> Option<String> {

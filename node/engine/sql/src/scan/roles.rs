@@ -100,45 +100,51 @@ async fn find_copies(
             continue;
         }
         snapshot.take_if(|known| known.view.site() != site);
-        if order_ids.is_valid(row) && snapshot.is_none() {
+        let has_revenue = revenues.is_some_and(|revenues| revenues.is_valid(row));
+        let has_guessable_id = needs_ledger
+            && has_revenue
+            && order_ids.is_null(row)
+            && extras
+                .and_then(|it| extras::of_row(it, row))
+                .is_some_and(|it| it.has_guessable_id);
+        if (order_ids.is_valid(row) || has_guessable_id) && snapshot.is_none() {
             snapshot = Some(scan.snapshot(site).await?);
         }
+        let name = text(names, row).unwrap_or_default();
         let role = EventRole::of(
-            text(names, row).unwrap_or_default().as_bytes(),
+            name.as_bytes(),
             snapshot
                 .as_ref()
                 .map_or(flags, |it| it.view.flags_of(flags)),
             order_ids.is_valid(row),
-            revenues.is_some_and(|revenues| revenues.is_valid(row)),
+            has_revenue,
             users.is_valid(row),
         );
         counted.set_bit(row, role.is_counted());
         let status = match (role, snapshot.as_ref().filter(|_| needs_ledger)) {
             (EventRole::Mention, Some(_)) => Some(CopyStatus::OtherName),
             (EventRole::Order, Some(ViewAt { view, reader, .. })) => {
-                let id = column(batch, "event_id")?
-                    .as_fixed_size_binary()
-                    .value(row)
-                    .try_into()
-                    .expect("an event id has 16 bytes");
-                let time = UnixMillis(
-                    column(batch, "time_ms")?
-                        .as_primitive::<Int64Type>()
-                        .value(row),
-                );
-                view.copy_status(
-                    order_ids.value(row),
-                    EventId(u128::from_be_bytes(id)),
-                    time,
-                    reader,
-                )
-                .map_err(unavailable)?
+                let (id, time) = id_and_time(batch, row)?;
+                view.copy_status(order_ids.value(row), name, id, time, reader)
+                    .map_err(unavailable)?
+            }
+            (EventRole::Plain, Some(ViewAt { view, reader, .. })) if has_guessable_id => {
+                let (id, time) = id_and_time(batch, row)?;
+                view.plain_sale_status(id, flags, time, reader)
+                    .map_err(unavailable)?
             }
             _ => None,
         };
         copies.extend(status.map(|status| (row, status)));
     }
     Ok((counted.finish(), copies))
+}
+
+fn id_and_time(batch: &RecordBatch, row: usize) -> Result<(EventId, UnixMillis)> {
+    let id = column(batch, "event_id")?.as_fixed_size_binary().value(row);
+    let id = u128::from_be_bytes(id.try_into().expect("an event id has 16 bytes"));
+    let times = column(batch, "time_ms")?.as_primitive::<Int64Type>();
+    Ok((EventId(id), UnixMillis(times.value(row))))
 }
 
 fn order_of(status: &CopyStatus) -> Option<&Sale> {
@@ -177,11 +183,15 @@ fn with_reported_revenue(
         };
         match copies.get(&row) {
             Some(copy) => order_of(copy)?.reported_amount(Some(&target)),
-            None => Some(target.convert(
-                amount,
-                extras.and_then(|extras| extras::rate(extras, row)).as_ref(),
-                UnixMillis(*time_ms),
-            )),
+            None => Some(
+                target.convert(
+                    amount,
+                    extras
+                        .and_then(|extras| extras::of_row(extras, row)?.rate)
+                        .as_ref(),
+                    UnixMillis(*time_ms),
+                ),
+            ),
         }
     });
     let reported = Vec::from_iter(reported.map(|amount| {

@@ -178,6 +178,7 @@ impl<'a> Cells<'a> {
         let rate = self.number(Field::Rate, 9)?;
         Ok(EventExtras {
             order_id: self.id(Field::OrderId)?.into(),
+            has_guessable_id: false,
             trusted: self.flag(Field::Trusted)? == Some(true),
             anonymous: self.flag(Field::Anonymous)? == Some(true),
             items: items

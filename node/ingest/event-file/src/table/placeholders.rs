@@ -1,6 +1,9 @@
 //! Reads rows with placeholder ids, such as `None` or `(not set)`, so that they do not merge unrelated sales or people.
 
-use std::{borrow::Cow, collections::HashMap};
+use std::{
+    borrow::Cow,
+    collections::{HashMap, HashSet},
+};
 
 use ringtail_proto::is_placeholder_id;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -8,13 +11,42 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::{cells::Cells, columns::TableSchema, field::Field};
 use crate::FileEvent;
 
+/// The number of distinct sales whose numbering continues in the next chunk. A cursor is a part of a URL, so it must stay small.
+const RECENT_SALES_MAX: usize = 200;
+
+/// The shortened hash and the number of copies of the latest sales that have a placeholder, in order.
+pub(crate) type RecentSales = Vec<(u32, u32)>;
+
 /// Derives order ids for the sales of one chunk that have a placeholder. Equal sales are numbered, so that each counts.
-#[derive(Default)]
 pub(super) struct DerivedOrderIds {
     repeats: HashMap<u64, u32>,
+    /// The sales of the earlier chunks, followed by those of this one.
+    recent: RecentSales,
+    earlier: HashMap<u32, u32>,
 }
 
 impl DerivedOrderIds {
+    pub(super) fn new(earlier: &RecentSales) -> Self {
+        Self {
+            repeats: HashMap::new(),
+            recent: earlier.clone(),
+            earlier: earlier.iter().copied().collect(),
+        }
+    }
+
+    /// Returns the sales that the next chunk needs.
+    pub(super) fn finish(self) -> RecentSales {
+        let mut seen = HashSet::new();
+        let latest = self
+            .recent
+            .into_iter()
+            .rev()
+            .filter(|(hash, _)| seen.insert(*hash));
+        let mut latest = Vec::from_iter(latest.take(RECENT_SALES_MAX));
+        latest.reverse();
+        latest
+    }
+
     /// Returns an id that does not depend on the status or the refunds, so that a later export changes the same order.
     /// It is compared with stored ids, so its computation must never change.
     pub(super) fn derive(&mut self, row: &Cells<'_>, event: &FileEvent<'_>) -> String {
@@ -35,8 +67,10 @@ impl DerivedOrderIds {
         let hash = texts
             .iter()
             .fold(seed, |seed, text| xxh3_64_with_seed(text.as_bytes(), seed));
-        let repeats = self.repeats.entry(hash).or_default();
-        *repeats += 1;
+        let earlier = self.earlier.get(&(hash as u32)).copied().unwrap_or(0);
+        let repeats = self.repeats.entry(hash).or_insert(earlier);
+        *repeats = repeats.saturating_add(1);
+        self.recent.push((hash as u32, *repeats));
         format!("unknown-{hash:016x}-{repeats}")
     }
 }

@@ -4,7 +4,10 @@ use ringtail_proto::{CurrencyCode, DropReason, EventExtras, EventItem, EventRate
 
 use super::{identity::VisitorSource, limits::NAME_CHARS_MAX, limits::is_longer};
 use crate::{
-    IgnoredFields, SiteRules, enricher::StepContext, ignored_fields::OptionalField,
+    Hit, IgnoredFields, SiteRules,
+    enricher::{EnrichMode, StepContext},
+    event_ids::is_guessable,
+    ignored_fields::OptionalField,
     privacy::mask_emails,
 };
 
@@ -21,10 +24,14 @@ const CLS_THOUSANDTHS_MAX: u32 = 100_000;
 
 pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     let hit = context.hit;
-    let Some(sent) = hit.extras.as_deref() else {
+    if hit.extras.is_none() && hit.revenue.is_none() {
+        return Ok(());
+    }
+    let (site, none) = (context.site()?, EventExtras::default());
+    let has_guessable_id = matches!(context.mode, EnrichMode::Live) && has_guessable_id(hit, &site);
+    let Some(sent) = hit.extras.as_deref().or(has_guessable_id.then_some(&none)) else {
         return Ok(());
     };
-    let site = context.site()?;
     let builder = &mut context.builder;
     let has_items = !sent.items.is_empty() || hit.ignored_fields.contains(OptionalField::Items);
     builder.omits_revenue |= has_items && EventRole::is_browsing(hit.name.trim().as_bytes());
@@ -55,9 +62,23 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
             sent.sent_name.clone()
         },
         former_user: sent.former_user.filter(|_| !site.lacks_order_records),
+        has_guessable_id,
     };
     builder.extras = extras.encode();
     Ok(())
+}
+
+/// See [`EventExtras::has_guessable_id`]. If a site accepts sales only with a key, the ids of other senders are separate.
+fn has_guessable_id(hit: &Hit<'_>, site: &SiteRules) -> bool {
+    let name = hit.name.trim();
+    let is_sale = hit.revenue.is_some()
+        && hit.role() == EventRole::Plain
+        && name != "engagement"
+        && !EventRole::is_browsing(name.as_bytes());
+    is_sale
+        && hit.id.is_some_and(is_guessable)
+        && !site.lacks_plain_sale_records
+        && !site.config().sales_need_key
 }
 
 /// Returns true if all items will be stored with their prices.

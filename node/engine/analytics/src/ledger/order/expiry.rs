@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ringtail_proto::{CurrencyCode, RowReader};
 use serde::{Deserialize, Serialize};
 
-use super::{Order, OrderEvent, record::OrderRecord};
+use super::{Order, OrderEvent, Statement, record::OrderRecord};
 use crate::{
     StateError,
     ledger::{Ledger, key_of},
@@ -44,10 +44,21 @@ impl Order {
     }
 
     /// Like [`Self::begins_before`], but false if the ledger has only updates of the order.
-    fn is_placed_before(&self, time_ms: i64) -> bool {
-        let is_placed =
-            !self.copies.is_empty() || self.statements().any(|it| it.placed_ms.is_some());
-        is_placed && self.begins_before(time_ms)
+    pub(crate) fn is_placed_before(&self, time_ms: i64) -> bool {
+        self.has_placement() && self.begins_before(time_ms)
+    }
+
+    /// Applies [`Statement::withdraw`] to the copies of the order.
+    pub(crate) fn withdraw_copies(&mut self) {
+        self.copies.clear();
+        if let Some(record) = &mut self.record {
+            record
+                .statements
+                .iter_mut()
+                .filter(|it| it.placed_ms.is_some())
+                .for_each(Statement::withdraw);
+            record.statements.sort_unstable();
+        }
     }
 
     /// Removes the refunds before a time, and the order if it was placed before that time.

@@ -45,7 +45,7 @@ impl Order {
                 ..*self.best_for_visit()?
             },
             order_id,
-            name: "purchase".to_owned(),
+            name: Self::DEFAULT_NAME.to_owned(),
             placed_ms: Some(time.0),
             is_counted: true,
             imported_ms: None,
@@ -110,6 +110,7 @@ impl Order {
             rate: rated.and_then(|copy| copy.rate.clone()),
             rate_time: time,
             keyed_properties: BTreeMap::new(),
+            is_plain: false,
         })
     }
 }

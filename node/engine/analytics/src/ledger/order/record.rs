@@ -85,6 +85,11 @@ impl CopyStatus {
 }
 
 impl Statement {
+    /// Takes all effects from a copy of an expired order. The ledger keeps the copy, because an erasure finds it by its order.
+    pub(crate) const fn withdraw(&mut self) {
+        (self.placed_ms, self.is_counted, self.details.is_visit_only) = (None, false, true);
+    }
+
     /// Returns true if the name shows that the event is the purchase itself, and not a step before or after it.
     pub(super) fn is_purchase(&self) -> bool {
         EventRole::is_purchase(self.name.as_bytes()) || self.name == "pageview"

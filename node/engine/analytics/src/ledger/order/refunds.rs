@@ -84,6 +84,7 @@ impl Order {
                 rate: refund.rate.clone().or_else(|| order_rate?.rate.clone()),
                 rate_time: UnixMillis(placed.unwrap_or(refund.time_ms)),
                 keyed_properties: BTreeMap::new(),
+                is_plain: false,
             });
         }
         sales

@@ -289,6 +289,7 @@ impl<'a> Versions<'a> {
             }),
             rate_time: time,
             keyed_properties: BTreeMap::new(),
+            is_plain: self.0.iter().any(|it| it.first.details.is_plain_sale),
         })
     }
 

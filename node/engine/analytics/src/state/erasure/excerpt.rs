@@ -160,12 +160,12 @@ impl Excerpt {
         for ((old, new), event) in old?.into_iter().zip(new?).zip(&events.events) {
             match (is_counted(old), is_counted(new)) {
                 (true, false) => {
-                    if let Some(fields) = self.record_ledger_keys(event, batch) {
+                    if let Some(fields) = self.record_ledger_keys(event, batch, leader_time) {
                         self.record_erased(event, &fields, leader_time, events.import.is_some());
                     }
                 }
                 (true, true) if self.is_affected(event) => {
-                    self.record_ledger_keys(event, batch);
+                    self.record_ledger_keys(event, batch, leader_time);
                 }
                 (false, true) => {
                     return Err(PlanError::Unsupported(
@@ -191,12 +191,14 @@ impl Excerpt {
         &mut self,
         event: &StoredEvent,
         batch: &'b EventBatch,
+        leader_time: UnixMillis,
     ) -> Option<EventFields<'b>> {
         let (flags, tables) = (
             EventFlags(event.flags).with_rules(self.old.state().flags),
             BatchTables::from_batch(batch),
         );
-        let fields = EventFields::validate(event, event.id().hash(), flags, tables, event.time_ms)?;
+        let time_ms = effective_time(event, leader_time);
+        let fields = EventFields::validate(event, event.id().hash(), flags, tables, time_ms)?;
         if !fields.user_id.is_empty() {
             self.ledger_keys.people.insert(key_of(fields.user_id));
         }
@@ -212,6 +214,11 @@ impl Excerpt {
             self.ledger_keys
                 .orders
                 .extend(spellings(&extras.order_id, other_ids).map(|id| key_of(id.as_bytes())));
+        }
+        if let Some(sale) = fields.plain_sale() {
+            self.ledger_keys
+                .orders
+                .insert(key_of(sale.record_id().as_bytes()));
         }
         Some(fields)
     }

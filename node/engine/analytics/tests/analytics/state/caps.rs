@@ -2,7 +2,7 @@
 //! exact.
 
 use ringtail_analytics::{Dimension, has_capped_hours};
-use ringtail_proto::EventFlags;
+use ringtail_proto::{EventFlags, UnixMillis};
 
 use super::support::{HOUR, Hit, MINUTE, MONDAY, TestSite, settings, view};
 
@@ -207,7 +207,11 @@ fn a_flood_of_late_events_is_merged_before_it_grows_without_bound() {
             .collect();
         site.apply_at(MONDAY + 6 * HOUR, &hits);
     }
-    assert_eq!(site.state().pending_late(), 0, "merged inline");
+    let view = site.state().view();
+    let merged = view.hot_blocks(UnixMillis(MONDAY), UnixMillis(MONDAY + HOUR));
+    assert_eq!(merged.spans_reaching_store.len(), 500);
+    // Rollups lack the merged events until the checkpoint.
+    assert_eq!(view.pending_late() as u64, limit);
     assert!(site.state().needs_checkpoint());
     site.checkpoint();
     assert_eq!(site.total(|cell| cell.pageviews), limit + 1);

@@ -4,7 +4,8 @@ use proptest::prelude::*;
 use ringtail_analytics::{Dimension, ExclusionSubject, PlanError, Summary};
 use ringtail_proto::{
     DropReason, EventExtras, EventFlags, EventItem, OrderDetails, OrderStatus, Presence, SiteRow,
-    UnixMillis, Verdict, VisitorId, stored::site_command::Change,
+    UnixMillis, Verdict, VisitorId,
+    stored::{Expiry, site_command::Change},
 };
 
 use super::{
@@ -130,12 +131,39 @@ fn order_record_hit() -> impl Strategy<Value = Hit> {
     })
 }
 
+/// Returns a hit of level 12. Its revenue without an order is a sale whose id the sender chose.
+fn plain_sale_hit() -> impl Strategy<Value = Hit> {
+    (order_record_hit(), any::<bool>()).prop_map(|(mut hit, is_keyed)| {
+        hit.flags |= EventFlags::GUESSED_IDS | EventFlags::LISTED_ORDERS;
+        if hit.revenue.is_some() && hit.extras.order_id.is_empty() && hit.name != "engagement" {
+            hit.extras.has_guessable_id = true;
+            hit.flags |= if is_keyed {
+                EventFlags::KEYED_ID
+            } else {
+                EventFlags::KEYLESS_ID
+            };
+        }
+        with_keyed_orders(hit)
+    })
+}
+
+/// Like [`shop_hits`], but several of the sales can have the same id. Which of them count depends on the order of arrival.
+fn hits_with_equal_sale_ids(end: usize) -> impl Strategy<Value = Vec<Hit>> {
+    shop_hits(end).prop_map(|mut hits| {
+        for hit in hits.iter_mut().filter(|hit| hit.extras.has_guessable_id) {
+            hit.id = 1_000_000 + hit.id % 2;
+        }
+        hits
+    })
+}
+
 /// Returns fewer than `end` hits of one feature level.
 fn shop_hits(end: usize) -> impl Strategy<Value = Vec<Hit>> {
     prop_oneof![
         prop::collection::vec(shop_hit(), 1..end),
         prop::collection::vec(order_record_hit(), 1..end),
-        prop::collection::vec(order_record_hit().prop_map(with_keyed_orders), 1..end)
+        prop::collection::vec(order_record_hit().prop_map(with_keyed_orders), 1..end),
+        prop::collection::vec(plain_sale_hit(), 1..end)
     ]
     .prop_map(with_unique_ids)
 }
@@ -168,12 +196,20 @@ proptest! {
         arrive_at(&mut shuffled, &hits, &plan);
         let mut at_once = TestSite::with_settings(settings);
         at_once.apply(&hits);
+        // From eight statements on, an order drops those without an effect, and which those are depends on the order of arrival.
+        // Its sales and its copies in the visits must still be the same.
+        if hits.iter().filter(|hit| !hit.extras.order_id.is_empty() && hit.name != "refund").count() >= 8 {
+            for site in [&mut shuffled, &mut at_once] {
+                site.checkpoint();
+                site.rows.retain(|row, _| !matches!(row, SiteRow::Order(_)));
+            }
+        }
         prop_assert_eq!(shuffled.hash(), at_once.hash());
     }
 
     #[test]
     fn a_cold_site_that_crashes_replays_to_the_same_state(
-        hits in shop_hits(40),
+        hits in hits_with_equal_sale_ids(40),
         plan in prop::collection::vec(arrival(), 40),
         actions in prop::collection::vec(0..3_u8, 41),
         settings in any_settings(),
@@ -198,7 +234,7 @@ proptest! {
 
     #[test]
     fn an_erasure_in_place_equals_a_replay_or_is_refused(
-        hits in shop_hits(16),
+        hits in hits_with_equal_sale_ids(16),
         plan in prop::collection::vec(arrival(), 16),
         settings in any_settings(),
         is_user in any::<bool>(),
@@ -386,6 +422,49 @@ fn rows_of_a_keyed_order_match_the_golden_file() {
         "keyed_order_rows.bin",
         &Vec::from_iter(site.rows.values().flatten().copied()),
     );
+}
+
+#[test]
+fn rows_of_level_12_match_the_golden_file() {
+    let level_12 = |hit: Hit, flag: u32| {
+        let flags = hit.flags | EventFlags::GUESSED_IDS | EventFlags::LISTED_ORDERS | flag;
+        with_keyed_orders(Hit { flags, ..hit })
+    };
+    let later = MONDAY + 96 * HOUR;
+    let plain = |visitor, micros, flag| {
+        let mut hit = lasting(custom(visitor, later, "upgrade")).with_revenue(micros, "USD");
+        (hit.id, hit.extras.has_guessable_id) = (7, true);
+        level_12(hit, flag)
+    };
+    let mut site = TestSite::with_settings(settings(30));
+    site.apply(&[level_12(sale(1, MONDAY, "purchase", "1"), 0)]);
+    site.apply(&[
+        plain(2, 1, EventFlags::KEYLESS_ID),
+        plain(3, 50, EventFlags::KEYED_ID),
+    ]);
+    site.checkpoint();
+    let expiry = Expiry {
+        expired_before_ms: Some(MONDAY + 48 * HOUR),
+        ..Expiry::default()
+    };
+    let mut stored = Vec::new();
+    for command in site
+        .state()
+        .view()
+        .order_id_commands(&expiry, &site.rows)
+        .unwrap()
+    {
+        stored.extend_from_slice(&command.order_ids);
+        site.command(Change::Expiry(command));
+    }
+    site.checkpoint();
+    assert!(
+        site.rows
+            .keys()
+            .any(|row| matches!(row, SiteRow::ExpiredOrder(_)))
+    );
+    stored.extend(site.rows.values().flatten().copied());
+    golden::check("level_12_rows.bin", &stored);
 }
 
 #[test]

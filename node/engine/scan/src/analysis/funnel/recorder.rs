@@ -170,7 +170,7 @@ impl Recorder<'_> {
                 });
             }
         }
-        let event_count = (records.events.len() - first_event) as u16;
+        let event_count = (records.events.len() - first_event) as u32;
         if event_count > 0 {
             records.visits.push(RecordedVisit {
                 person,

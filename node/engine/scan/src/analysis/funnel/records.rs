@@ -16,8 +16,7 @@ pub(super) struct RecordedVisit {
     pub(super) person: u64,
     pub(super) key: VisitKey,
     pub(super) first_event: u32,
-    /// A visit lists at most 24,000 events.
-    pub(super) event_count: u16,
+    pub(super) event_count: u32,
     /// Whether an attempt starts in the visit.
     pub(super) has_start: bool,
 }
@@ -59,14 +58,14 @@ impl FunnelRecords {
             };
             let (first_event, end) = (
                 bin.events.len() as u32,
-                visit.first_event + u32::from(visit.event_count),
+                visit.first_event + visit.event_count,
             );
             while let Some((event, group)) = groups.next_if(|(event, _)| *event < end) {
                 bin.groups
                     .push((event - visit.first_event + first_event, group));
             }
             bin.events
-                .extend(events.by_ref().take(visit.event_count.into()));
+                .extend(events.by_ref().take(visit.event_count as usize));
             bin.visits.push(RecordedVisit {
                 first_event,
                 ..visit
