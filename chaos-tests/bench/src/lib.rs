@@ -33,6 +33,7 @@ mod shop;
 mod shop_log;
 mod sql;
 mod sql_abuse;
+mod views;
 mod visible_latency;
 mod volume;
 
@@ -70,7 +71,7 @@ macro_rules! measurement {
 }
 
 /// All benchmarks, in the order in which they run.
-pub const BENCHMARKS: [Benchmark; 39] = [
+pub const BENCHMARKS: [Benchmark; 40] = [
     measurement!(idle, true),
     measurement!(beacons, true),
     measurement!(grpc_stream, true),
@@ -107,6 +108,7 @@ pub const BENCHMARKS: [Benchmark; 39] = [
     measurement!(nats_kill, false),
     measurement!(nats_power, false),
     measurement!(scan, false),
+    measurement!(views, false),
     measurement!(shop, false),
     measurement!(sql, false),
     measurement!(analyses, false),

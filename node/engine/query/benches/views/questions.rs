@@ -1,0 +1,305 @@
+//! The requests that the dashboard sends for its views, and some single questions.
+
+use jiff::{Timestamp, tz::TimeZone};
+use ringtail_analytics::DAY_MS;
+use serde_json::{Value, json};
+
+use crate::shop::TODAY_MS;
+
+const TRAFFIC: &str = "visitors visits pageviews bounce_rate visit_duration";
+const SALES: &str = "net_revenue orders average_order_value gross_revenue refunds";
+
+/// The route below `/api/v2` and the body of a request.
+pub type Request = (&'static str, Value);
+
+/// A period of whole days, and the filters of a view.
+#[derive(Clone)]
+pub struct Scope {
+    pub days: i64,
+    /// The number of days from the last one to today.
+    pub last_ago: i64,
+    pub filters: Vec<Value>,
+}
+
+pub fn date(ago: i64) -> String {
+    let time = Timestamp::from_millisecond(TODAY_MS - ago * DAY_MS).unwrap();
+    time.to_zoned(TimeZone::UTC).date().to_string()
+}
+
+fn words(text: &str) -> Vec<&str> {
+    text.split_whitespace().collect()
+}
+
+/// Merges fields into a request. Options and filters are added to those that it has.
+fn with((route, mut body): Request, fields: &Value) -> Request {
+    for (key, value) in fields.as_object().unwrap() {
+        match (key.as_str(), &mut body[key]) {
+            ("include", Value::Object(options)) => {
+                options.extend(value.as_object().unwrap().clone())
+            }
+            ("filters", Value::Array(filters)) => filters.extend(value.as_array().unwrap().clone()),
+            (_, own) => *own = value.clone(),
+        }
+    }
+    (route, body)
+}
+
+fn filtered(request: Request, operator: &str, dimension: &str, value: &str) -> Request {
+    with(
+        request,
+        &json!({"filters": [[operator, dimension, [value]]]}),
+    )
+}
+
+impl Scope {
+    /// Returns the period, or the one that precedes it by some periods.
+    fn range(&self, periods: i64) -> Value {
+        let last_ago = self.last_ago + periods * self.days;
+        json!([date(last_ago + self.days - 1), date(last_ago)])
+    }
+
+    fn request(&self, route: &'static str, fields: &Value) -> Request {
+        with(
+            (
+                route,
+                json!({"site_id": "shop.example", "date_range": self.range(0), "filters": self.filters}),
+            ),
+            fields,
+        )
+    }
+
+    fn report(&self, metrics: &str, by: &str) -> Request {
+        self.request(
+            "query",
+            &json!({"metrics": words(metrics), "dimensions": words(by)}),
+        )
+    }
+
+    fn compared(&self, metrics: &str, by: &str) -> Request {
+        with(
+            self.report(metrics, by),
+            &json!({"include": {"compare": self.range(1)}}),
+        )
+    }
+
+    fn panel(&self, metrics: &str, by: &str) -> Request {
+        let order = json!([[words(metrics)[0], "desc"]]);
+        with(
+            self.compared(metrics, by),
+            &json!({"order_by": order, "include": {"total_rows": true}, "pagination": {"limit": 9}}),
+        )
+    }
+
+    fn charts(&self, metrics: &str) -> [Request; 2] {
+        [0, 1].map(|periods| {
+            with(
+                self.report(metrics, "time:day"),
+                &json!({"date_range": self.range(periods), "include": {"time_labels": true}}),
+            )
+        })
+    }
+
+    fn changes(&self, metric: &str) -> Request {
+        self.request(
+            "changes",
+            &json!({"compare": self.range(1), "metric": metric}),
+        )
+    }
+
+    /// Returns the requests that every view begins with.
+    fn frame(&self) -> Vec<Request> {
+        let unfiltered = Self {
+            filters: Vec::new(),
+            ..self.clone()
+        };
+        let last_day = Self {
+            days: 1,
+            ..unfiltered.clone()
+        };
+        vec![
+            with(
+                unfiltered.report("events total_revenue", "event:name"),
+                &json!({"date_range": "all", "pagination": {"limit": 200}}),
+            ),
+            with(
+                unfiltered.report("visitors", "event:props"),
+                &json!({"pagination": {"limit": 200}}),
+            ),
+            self.compared(TRAFFIC, ""),
+            self.compared("orders refunds", ""),
+            last_day.report("total_revenue", ""),
+            last_day.report("net_revenue", ""),
+            self.compared(SALES, ""),
+        ]
+    }
+
+    fn overview(&self) -> Vec<Request> {
+        let mut requests = self.frame();
+        requests.extend(
+            [TRAFFIC, "total_revenue", SALES]
+                .into_iter()
+                .flat_map(|metrics| self.charts(metrics)),
+        );
+        requests.extend([
+            self.panel("visitors bounce_rate", "visit:channel"),
+            self.panel("visitors", "visit:device"),
+            self.panel("visitors", "visit:country"),
+            self.panel("visitors pageviews time_on_page scroll_depth", "event:page"),
+            self.panel("visitors events conversion_rate", "event:goal"),
+            with(
+                self.report("visitors", "visit:country"),
+                &json!({"pagination": {"limit": 300}}),
+            ),
+            self.compared("total_revenue", ""),
+        ]);
+        for revenue in ["total_revenue", "net_revenue"] {
+            requests.extend(
+                ["visit:channel", "visit:device", "visit:country"]
+                    .map(|by| self.panel(&format!("visitors {revenue}"), by)),
+            );
+            requests.push(self.panel(
+                &format!("visitors events conversion_rate {revenue}"),
+                "event:goal",
+            ));
+        }
+        requests.push(self.changes("net_revenue"));
+        requests.push(filtered(
+            self.report("events orders", ""),
+            "is_not",
+            "event:currency",
+            "(none)",
+        ));
+        requests
+    }
+
+    fn sales(&self) -> Vec<Request> {
+        let mut requests = self.frame();
+        requests.extend(self.charts(SALES));
+        requests.push(self.panel("item_revenue orders item_quantity visitors", "item:name"));
+        requests.extend(
+            [
+                "visit:source",
+                "visit:country",
+                "visit:device",
+                "visit:visitor_type",
+            ]
+            .map(|by| self.panel("net_revenue orders average_order_value", by)),
+        );
+        requests.push(self.changes("net_revenue"));
+        requests.extend(["view_item", "add_to_cart"].map(|name| {
+            filtered(
+                filtered(self.report("events", "item:name"), "is", "event:name", name),
+                "is",
+                "item:name",
+                "Glazed Walnut Bowl 6",
+            )
+        }));
+        requests
+    }
+
+    fn audience(&self) -> Vec<Request> {
+        let mut requests = self.frame();
+        requests.extend([
+            self.report("visits", "visit:visitor_type"),
+            self.compared("users", ""),
+        ]);
+        requests.extend(["new", "returning"].map(|kind| {
+            filtered(
+                self.compared("visitors", ""),
+                "is",
+                "visit:visitor_type",
+                kind,
+            )
+        }));
+        requests.extend(self.charts("users"));
+        requests.extend(
+            ["visit:visitor_type", "visit:first_source"]
+                .map(|by| self.panel("visitors net_revenue", by)),
+        );
+        requests.push(filtered(
+            self.panel("visitors net_revenue", "visit:region"),
+            "is_not",
+            "visit:region",
+            "",
+        ));
+        requests.push(self.changes("users"));
+        requests
+    }
+
+    fn content(&self) -> Vec<Request> {
+        let mut requests = self.frame();
+        requests.extend([
+            self.compared("lcp_p75 inp_p75 cls_p75", ""),
+            filtered(
+                self.panel("visitors pageviews", "event:title"),
+                "is_not",
+                "event:title",
+                "(none)",
+            ),
+            filtered(
+                self.panel("visitors events", "event:search_term"),
+                "is_not",
+                "event:search_term",
+                "(none)",
+            ),
+            filtered(
+                self.panel("visitors events", "event:page"),
+                "is",
+                "event:name",
+                "404",
+            ),
+        ]);
+        requests
+    }
+
+    /// Returns each question by its name.
+    pub fn questions(&self) -> Vec<(&'static str, Vec<Request>)> {
+        let with_filter = Self {
+            filters: vec![json!(["is", "visit:country", ["DE"]])],
+            ..self.clone()
+        };
+        let steps = ["view_item", "add_to_cart", "purchase"]
+            .map(|name| json!(["is", "event:name", [name]]));
+        let top = |request, metric: &str| {
+            with(
+                request,
+                &json!({"order_by": [[metric, "desc"]], "include": {"exact": true}, "pagination": {"limit": 10}}),
+            )
+        };
+        let single = [
+            ("changes", self.changes("visitors")),
+            (
+                "phones",
+                filtered(self.report("visitors", ""), "is", "visit:device", "Mobile"),
+            ),
+            ("users", self.report("users events", "")),
+            ("new", self.report("visitors events", "visit:visitor_type")),
+            ("sources", self.report("orders net_revenue", "visit:source")),
+            (
+                "products",
+                top(self.report("item_revenue", "item:name"), "item_revenue"),
+            ),
+            (
+                "pages",
+                top(self.report("visitors", "event:page"), "visitors"),
+            ),
+            (
+                "funnel",
+                self.request("funnel", &json!({"steps": steps, "within_seconds": 86_400})),
+            ),
+            ("retention", self.request("retention", &json!({}))),
+            ("attribution", self.request("attribution", &json!({}))),
+            ("journeys", self.request("journeys", &json!({}))),
+            ("visits", self.request("visits", &json!({}))),
+        ];
+        let mut questions = vec![
+            ("overview", self.overview()),
+            ("filtered_overview", with_filter.overview()),
+            ("sales", self.sales()),
+            ("audience", self.audience()),
+            ("content", self.content()),
+        ];
+        questions.extend(single.map(|(name, request)| (name, vec![request])));
+        questions
+    }
+}

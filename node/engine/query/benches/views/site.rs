@@ -1,0 +1,235 @@
+//! A site in the store that a node uses, with the memory that a node gives to queries.
+
+use std::{path::Path, sync::Arc};
+
+use bytes::Bytes;
+use ringtail_analytics::{HOUR_MS, ReportingCurrency, SiteState, roll_up};
+use ringtail_api_model::AnalysisKind;
+use ringtail_checkpoint::{
+    CheckpointStore as _, EmbeddedOptions, EmbeddedStore, GroupBatch, GroupStore, SiteReader,
+};
+use ringtail_proto::{
+    CurrencyCode, Event, ExchangeRate, Generation, GroupId, LogIndex, RateTable, RowWrite,
+    SiteGeneration, SiteId, UnixMillis,
+    stored::{BatchWriter, Goal, SiteCommand, SiteSettings, goal::Condition, site_command::Change},
+};
+use ringtail_query::{
+    ReplicaPosition, ReplicaView, ReportEngine, ReportMemory, SiteInfo, parse_analysis, parse_query,
+};
+use serde_json::Value;
+
+use crate::shop::{Shop, TODAY_MS, dollars};
+
+const SITE: SiteGeneration = SiteGeneration {
+    site: SiteId(1),
+    generation: Generation(0),
+};
+/// The part of a node's memory limit that neither sites nor caches can use.
+const FIXED_BYTES: usize = 384 << 20;
+const BATCH_EVENTS: usize = 1_000;
+/// The shop's last day has ended this long ago.
+const NOW: UnixMillis = UnixMillis(TODAY_MS + 12 * HOUR_MS);
+
+#[derive(Debug)]
+struct NoRates;
+
+impl RateTable for NoRates {
+    fn rate(&self, _: CurrencyCode, _: CurrencyCode, _: i64) -> Option<ExchangeRate> {
+        None
+    }
+
+    fn revision(&self) -> u64 {
+        0
+    }
+}
+
+pub struct StoredSite {
+    store: EmbeddedStore,
+    group: Arc<dyn GroupStore>,
+    state: SiteState,
+    info: SiteInfo,
+    memory: ReportMemory,
+    engine: ReportEngine,
+}
+
+impl StoredSite {
+    /// Opens the site in a directory, and first generates its history unless an earlier run has done so.
+    pub fn open(directory: &Path, shop: &Shop, days: i64, memory_bytes_max: usize) -> Self {
+        let variable_bytes = memory_bytes_max - FIXED_BYTES;
+        let options = EmbeddedOptions {
+            cache_bytes: variable_bytes as u64 / 32,
+            ..EmbeddedOptions::default()
+        };
+        let store = EmbeddedStore::open(directory, options).unwrap();
+        let group = store.group(GroupId(1)).unwrap();
+        let memory = ReportMemory {
+            query_bytes_max: variable_bytes / 2,
+            cache_bytes_max: variable_bytes / 8,
+        };
+        let mut site = Self {
+            state: SiteState::load(SITE.site, &SiteReader::new(group.snapshot(), SITE)).unwrap(),
+            store,
+            group,
+            info: SiteInfo {
+                currency: Some(ReportingCurrency {
+                    code: dollars(),
+                    rates: Arc::new(NoRates),
+                }),
+                id: SITE.site,
+                domain: "shop.example".to_owned(),
+                timezone: "UTC".to_owned(),
+                generation: SITE.generation,
+                switches: 0,
+            },
+            memory,
+            engine: ReportEngine::new(memory),
+        };
+        if site.state.index() == LogIndex(0) {
+            site.generate(shop, days);
+        }
+        assert_eq!(
+            site.state.view().leader_time(),
+            NOW,
+            "an earlier run was interrupted; delete {}",
+            directory.display()
+        );
+        site
+    }
+
+    fn generate(&mut self, shop: &Shop, days: i64) {
+        self.configure(UnixMillis(0));
+        for ago in (1..=days).rev() {
+            let (events, mut unsaved) = (shop.day(ago), 0);
+            for batch in events.chunks(BATCH_EVENTS) {
+                self.apply(batch, batch.last().unwrap().time.unwrap());
+                unsaved += batch.len();
+                if self.state.needs_checkpoint() || unsaved >= 100 * BATCH_EVENTS {
+                    self.checkpoint();
+                    unsaved = 0;
+                }
+            }
+            self.checkpoint();
+        }
+        self.configure(NOW);
+        self.checkpoint();
+        let view = self.state.view();
+        loop {
+            let writes = roll_up(
+                &self.rows(),
+                view.zone(),
+                view.hot_from(),
+                view.settings().sketch_key,
+                30,
+            )
+            .unwrap();
+            if writes.is_empty() {
+                return self.store.persist().unwrap();
+            }
+            self.write(writes);
+        }
+    }
+
+    fn configure(&mut self, time: UnixMillis) {
+        let goal = Goal {
+            id: 1,
+            name: Bytes::from_static(b"Add to cart"),
+            since_ms: 0,
+            condition: Some(Condition::EventName(Bytes::from_static(b"add_to_cart"))),
+        };
+        let settings = SiteSettings {
+            revision: 1,
+            timezone: Bytes::from_static(b"UTC"),
+            visit_timeout_minutes: 30,
+            goals: vec![goal],
+            sketch_key: 7,
+            keeps_property_slots: true,
+            ..SiteSettings::default()
+        };
+        let command = SiteCommand {
+            site: SITE.site.0,
+            change: Some(Change::Settings(settings)),
+        };
+        let (index, rows) = (LogIndex(self.state.index().0 + 1), self.rows());
+        self.state
+            .apply_command(index, time, &command, &rows)
+            .unwrap();
+    }
+
+    fn apply(&mut self, events: &[Event], time: UnixMillis) {
+        let mut writer = BatchWriter::new();
+        writer.add(SITE.site, events, None);
+        let (batch, index, rows) = (
+            writer.finish(),
+            LogIndex(self.state.index().0 + 1),
+            self.rows(),
+        );
+        self.state
+            .apply_events(index, time, &batch, &batch.sites[0], &rows)
+            .unwrap();
+    }
+
+    /// Applies an event at the current time. It is never stored.
+    pub fn receive(&mut self, event: Event) {
+        self.apply(
+            &[Event {
+                time: Some(NOW),
+                ..event
+            }],
+            NOW,
+        );
+    }
+
+    fn checkpoint(&mut self) {
+        let rows = self.rows();
+        let writes = self.state.checkpoint(&rows).unwrap();
+        self.write(writes);
+    }
+
+    fn write(&self, writes: Vec<RowWrite>) {
+        let mut batch = GroupBatch::new();
+        writes
+            .into_iter()
+            .for_each(|write| batch.write(SITE, write));
+        self.group.commit(batch).unwrap();
+    }
+
+    fn rows(&self) -> SiteReader {
+        SiteReader::new(self.group.snapshot(), SITE)
+    }
+
+    /// Empties the caches of queries.
+    pub fn forget(&mut self) {
+        self.engine = ReportEngine::new(self.memory);
+    }
+
+    /// Answers a request to `/api/v2/ROUTE`.
+    pub fn ask(&self, route: &str, body: &Value) -> Result<Value, String> {
+        let (view, rows, body) = (self.state.view(), self.rows(), body.to_string());
+        let replica = ReplicaView {
+            source: &view,
+            rows: &rows,
+            position: ReplicaPosition {
+                index: view.index(),
+                leader_time: NOW,
+                is_fresh: true,
+            },
+        };
+        let answer = match AnalysisKind::from_name(route) {
+            Some(kind) => parse_analysis(kind, body.as_bytes())
+                .and_then(|request| {
+                    self.engine
+                        .analyze(&request, &self.info, replica, NOW, &|| false)
+                })
+                .map(serde_json::to_value),
+            None => parse_query(body.as_bytes())
+                .and_then(|request| {
+                    self.engine
+                        .query(&request, &self.info, replica, NOW, &|| false)
+                })
+                .map(serde_json::to_value),
+        };
+        answer
+            .map(Result::unwrap)
+            .map_err(|error| format!("{error}: {body}"))
+    }
+}
