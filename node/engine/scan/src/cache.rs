@@ -2,7 +2,7 @@
 //!
 //! Every key includes the version of its data, so entries are never stale and need no invalidation.
 
-use std::{any::Any, ops::Range, sync::Arc, time::Duration};
+use std::{any::Any, cell::Cell, ops::Range, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use quick_cache::{
@@ -31,19 +31,30 @@ pub struct ScanCache {
     /// Keyed by the hash of the row.
     hours: WeightedCache<(SiteId, SiteRow, u64), VisitBlock>,
     /// These values hold reservations of `memory`, and are dropped when a query needs it.
-    derived: Arc<DerivedCache>,
+    derived: Arc<DerivedValues>,
+}
+
+/// The derived data. Joined days get only the room that the other values leave, because a scan can do without them.
+struct DerivedValues {
+    joined_days: DerivedCache,
+    others: DerivedCache,
 }
 
 /// Identifies derived data of one site. Ranges are those of stored hours.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum DerivedKey {
-    /// Records that a range was read before.
-    Requested(Range<i64>, LogIndex),
-    Joined(Range<i64>, LogIndex),
+    DaySize(Range<i64>, LogIndex),
     Excerpt(Excerpt, Range<i64>, LogIndex),
     VisitIndex(Range<i64>, RangeVersion),
-    /// The version of the ledger, and the visit timeout.
-    UserLinks(LogIndex, i64),
+    AllLinks(LinksVersion),
+}
+
+/// The version of the ledger from which links were read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum LinksVersion {
+    /// Any version since the site's list of changed links began.
+    Since(LogIndex),
+    At(LogIndex),
 }
 
 /// A value that the cache can hold.
@@ -82,20 +93,48 @@ fn weighted_cache<K: Eq + std::hash::Hash, V: ?Sized>(bytes_max: usize) -> Weigh
     )
 }
 
-/// Keeps the values that a query still uses, because dropping them would free nothing.
-fn drop_unused(cache: &DerivedCache) {
-    cache.retain(|_, (value, _)| Arc::strong_count(value) > 1);
+impl DerivedValues {
+    const fn of(&self, key: &DerivedKey) -> &DerivedCache {
+        match key {
+            DerivedKey::Excerpt(Excerpt::Visits { .. }, ..) => &self.joined_days,
+            _ => &self.others,
+        }
+    }
+
+    /// Drops values until their total size reaches `bytes`. It keeps those that a query still uses, because dropping them would
+    /// free nothing.
+    fn drop_unused(&self, bytes: usize) {
+        let bytes_left = Cell::new(bytes);
+        for cache in [&self.joined_days, &self.others] {
+            cache.retain(|_, (value, bytes)| {
+                let is_kept = bytes_left.get() == 0 || Arc::strong_count(value) > 1;
+                if !is_kept {
+                    bytes_left.set(bytes_left.get().saturating_sub(*bytes));
+                }
+                is_kept
+            });
+        }
+    }
+}
+
+/// Returns the part of a budget that cached values may fill. The rest lets a query grow without dropping some at each step.
+fn used_bytes_target(budget: &MemoryBudget) -> usize {
+    budget.bytes_max() / 8 * 7
 }
 
 impl ScanCache {
     /// Creates a cache with a limit for decoded hours, and the memory budget of the queries that use it.
     #[must_use]
     pub fn new(hours_bytes_max: usize, query_bytes_max: usize) -> Self {
-        let derived = Arc::new(weighted_cache(query_bytes_max / 3 * 2));
+        let derived = Arc::new(DerivedValues {
+            joined_days: weighted_cache(query_bytes_max / 3 * 2),
+            others: weighted_cache(query_bytes_max / 3 * 2),
+        });
         let (memory, cached) = (MemoryBudget::new(query_bytes_max), Arc::downgrade(&derived));
+        let budget = Arc::downgrade(&memory);
         memory.reclaim_with(move || {
-            if let Some(cached) = cached.upgrade() {
-                drop_unused(&cached);
+            if let Some((cached, budget)) = cached.upgrade().zip(budget.upgrade()) {
+                cached.drop_unused(budget.used().saturating_sub(used_bytes_target(&budget)));
             }
         });
         Self {
@@ -111,10 +150,33 @@ impl ScanCache {
         &self.memory
     }
 
+    /// Returns the size of the days that a scan may join, if it wants to cache `wanted_bytes` in all. A scan that wants
+    /// much displaces little, or a period that is larger than the cache would displace each of its days before the next use.
+    pub(crate) fn room(&self, wanted_bytes: usize) -> usize {
+        let DerivedValues {
+            joined_days,
+            others,
+        } = &*self.derived;
+        joined_days.set_capacity(others.capacity().saturating_sub(others.weight()));
+        let capacity = joined_days.capacity() as usize;
+        let free = (capacity / 100 * 97).saturating_sub(joined_days.weight() as usize);
+        let displaced = if wanted_bytes <= capacity / 4 {
+            wanted_bytes
+        } else {
+            capacity / 100
+        };
+        (free + displaced).min(used_bytes_target(&self.memory).saturating_sub(self.memory.used()))
+    }
+
+    /// Returns a value if the cache has it.
+    pub(crate) fn get<T: Derived>(&self, key: &(SiteGeneration, DerivedKey)) -> Option<Arc<T>> {
+        self.derived.of(&key.1).get(key)?.0.downcast().ok()
+    }
+
     /// Drops the derived data that no query uses, and returns the memory that remains in use.
     #[must_use]
     pub fn release_unused(&self) -> usize {
-        drop_unused(&self.derived);
+        self.derived.drop_unused(usize::MAX);
         self.memory.used()
     }
 
@@ -150,7 +212,11 @@ impl ScanCache {
         compute: impl FnOnce() -> Result<T, ScanError>,
     ) -> Result<Arc<T>, ScanError> {
         loop {
-            match self.derived.get_value_or_guard(key, Some(POLL_INTERVAL)) {
+            match self
+                .derived
+                .of(&key.1)
+                .get_value_or_guard(key, Some(POLL_INTERVAL))
+            {
                 GuardResult::Value((value, _)) => {
                     return Ok(value
                         .downcast()
@@ -165,5 +231,67 @@ impl ScanCache {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ringtail_proto::{Generation, Reservation};
+
+    use super::*;
+
+    impl Derived for Reservation {
+        fn reserved_bytes(&self) -> usize {
+            self.bytes()
+        }
+    }
+
+    #[test]
+    fn a_query_displaces_joined_days_first_and_only_as_many_as_it_needs() {
+        let cache = ScanCache::new(0, 800_000);
+        let reserve = |bytes| {
+            let memory = cache.memory.reservation();
+            memory.grow(bytes)?;
+            Ok::<_, ScanError>(memory)
+        };
+        let site = SiteGeneration {
+            site: SiteId(1),
+            generation: Generation(0),
+        };
+        let key = |excerpt, day| {
+            (
+                site,
+                DerivedKey::Excerpt(excerpt, day..day + 1, LogIndex(1)),
+            )
+        };
+        let kinds = [
+            Excerpt::Sales,
+            Excerpt::Visits {
+                with_descriptions: false,
+            },
+        ];
+        for (excerpt, day) in kinds
+            .into_iter()
+            .flat_map(|excerpt| (0..20).map(move |day| (excerpt, day)))
+        {
+            cache
+                .derived(&key(excerpt, day), || Ok(()), || reserve(10_000))
+                .unwrap();
+        }
+        let cached = || {
+            kinds.map(|excerpt| {
+                (0..20)
+                    .filter(|day| cache.get::<Reservation>(&key(excerpt, *day)).is_some())
+                    .count()
+            })
+        };
+        // The joined days cannot displace the other values, however many they are.
+        assert!(cache.room(usize::MAX) <= 800_000 / 3 * 2 - 400_000);
+        let query = reserve(400_000).unwrap();
+        assert_eq!((cached(), cache.room(1)), ([20, 20], 0));
+        query.grow(50_000).unwrap();
+        assert_eq!(cached(), [20, 5]);
+        query.grow(150_000).unwrap();
+        assert_eq!(cached(), [10, 0]);
     }
 }

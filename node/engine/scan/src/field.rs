@@ -137,6 +137,14 @@ impl Field {
         matches!(self, Self::Item(_))
     }
 
+    /// Returns whether the field is one that a joined day can omit.
+    pub(crate) const fn is_description(&self) -> bool {
+        matches!(
+            self,
+            Self::Title | Self::SearchTerm | Self::Item(_) | Self::WholeItem
+        )
+    }
+
     /// Returns whether the field depends on earlier visits.
     #[must_use]
     pub const fn is_history_field(&self) -> bool {

@@ -103,9 +103,16 @@ impl FieldValues {
         let details = values.and_then(|values| values.details(value_ref.id));
         let details = details.into_iter().flat_map(|details| &details.values);
         let keys = details.filter(|detail| detail.key != NO_VALUE);
-        keys.filter_map(|detail| Some(values?.text(detail.key)))
-            .map(|key| self.texts.intern(key))
-            .collect()
+        keys.map(|detail| {
+            let key = ValueRef {
+                id: detail.key,
+                ..value_ref
+            };
+            self.cache.get_or_insert_with(key, || {
+                self.texts.intern(values.map_or("", |it| it.text(key.id)))
+            })
+        })
+        .collect()
     }
 
     /// Returns the number of a referenced value.

@@ -16,7 +16,7 @@ use ringtail_proto::HourStart;
 use crate::{
     RevenueConverter, UserLinks,
     evaluator::{FilterContext, FilterEvaluator, PrefilterResult, SegmentMatch},
-    event_set::EventSet,
+    event_set::{EventSet, MatchBitmaps},
     field::{Field, HistoryField},
     field_values::FieldValues,
     goals::GoalMatcher,
@@ -98,8 +98,10 @@ pub(crate) struct ScanFold<'a> {
     counts_all: bool,
     /// Whether the query needs individual events rather than only sums.
     needs_events: bool,
-    /// Whether only the filter can need individual events, and no grouping, revenue or engagement measure does.
+    /// Whether only the filter and revenue can need individual events, and no grouping or engagement measure does.
     counts_segments: bool,
+    /// The events with revenue.
+    sales: MatchBitmaps,
     pub(crate) tallies: Tallies,
     /// Scratch space for the matching events of a visit, each set paired with the index of its segment.
     passing: Vec<(usize, EventSet)>,
@@ -118,7 +120,6 @@ impl<'a> ScanFold<'a> {
         let shares_groups = !query.group_by.iter().any(Field::is_event_field);
         let needs_events = !shares_groups || query.filter.needs_events();
         let measures = [
-            Measure::Revenue,
             Measure::Engagement,
             Measure::EngagedVisits,
             Measure::WebVitals,
@@ -147,6 +148,7 @@ impl<'a> ScanFold<'a> {
             counts_all: !query.filter.uses_field(|_| true),
             needs_events,
             counts_segments: shares_groups && !measures.iter().any(|it| query.has_measure(*it)),
+            sales: MatchBitmaps::default(),
             tallies,
             query,
             blocks,
@@ -179,10 +181,6 @@ impl<'a> ScanFold<'a> {
             columns.add_times();
         }
         block.unpack(&columns).map_err(row_error_for(block))?;
-        // The window has only a few visits of a neighbouring block.
-        if !has_hour_in(block, &self.visits.range) {
-            return Ok(vec![SegmentMatch::Maybe; block.segments().len()]);
-        }
         let is_first_source = |field: &Field| *field == Field::History(HistoryField::FirstSource);
         self.tallies.lacks_values |= self.visits.lacks_first_sources
             && (self.query.group_by.iter().any(is_first_source)
@@ -193,6 +191,10 @@ impl<'a> ScanFold<'a> {
             .filter
             .uses_field(|field| field.is_folded_in(block))
             || self.query.group_by.contains(&Field::Goal) && Field::Goal.is_folded_in(block);
+        // The window has only a few visits of a neighbouring block.
+        if !has_hour_in(block, &self.visits.range) {
+            return Ok(vec![SegmentMatch::Maybe; block.segments().len()]);
+        }
         let visit_filter = self
             .visit_filter
             .prefilter(block_index, self.blocks, &mut self.goals);
@@ -203,6 +205,20 @@ impl<'a> ScanFold<'a> {
             PrefilterResult::Uniform(passes) => vec![passes; block.segments().len()],
             PrefilterResult::BySegment(by_segment) => by_segment,
         };
+        if self.tallies.groups.can_omit_events() && !self.with_vitals && self.engagement.is_none() {
+            for (passes, segment) in by_segment.iter_mut().zip(block.segments()) {
+                let mut sets = EventSet::for_range(block_index as u32, segment.positions());
+                let lacks_group = |events| {
+                    self.tallies
+                        .groups
+                        .grouped(events, &mut self.goals, self.blocks)
+                        .is_empty()
+                };
+                if segment.has_whole_run() && sets.all(lacks_group) {
+                    *passes = SegmentMatch::No;
+                }
+            }
+        }
         // Keep these segments so that the result can report how many events it could not inspect.
         for segment in block.segments_with_unlisted() {
             if let Some(passes) = by_segment.get_mut(segment) {
@@ -309,7 +325,8 @@ impl<'a> ScanFold<'a> {
         let counts_segments = self.counts_segments
             && links_if_shared.is_none()
             && (all_match || !self.needs_events)
-            && !segments.iter().any(|segment| self.is_split(segment));
+            && !segments.iter().any(|segment| self.is_split(segment))
+            && !(self.with_revenue && self.has_revenue(segments));
         if !counts_segments {
             self.find_passing(&visit, segments, all_match);
             if self.needs_events && self.passing.iter().all(|(_, events)| events.is_empty()) {
@@ -344,6 +361,17 @@ impl<'a> ScanFold<'a> {
         if self.engagement.is_some() {
             self.count_engagement(&visit, segments, shared.as_ref());
         }
+    }
+
+    /// Returns whether a listed event of a visit has revenue.
+    #[inline]
+    fn has_revenue(&mut self, segments: &[SegmentRef<'_>]) -> bool {
+        segments.iter().any(|segment| {
+            let bitmap = || segment.block.details_bitmap(|it| it.revenue.is_some());
+            segment
+                .events()
+                .any(|events| !self.sales.matching(events, bitmap).is_empty())
+        })
     }
 
     #[inline(always)]
@@ -381,7 +409,11 @@ impl<'a> ScanFold<'a> {
     ) -> bool {
         let mut is_counted = false;
         for (number, events) in &self.passing {
-            let Some(segment) = segments.get(*number) else {
+            let events = self
+                .tallies
+                .groups
+                .grouped(*events, &mut self.goals, self.blocks);
+            let Some(segment) = segments.get(*number).filter(|_| !events.is_empty()) else {
                 continue;
             };
             let times =

@@ -42,6 +42,18 @@ impl GoalMatcher {
         })
     }
 
+    /// Returns the events of a set that meet some goal.
+    pub(crate) fn matching_any(
+        &mut self,
+        events: EventSet,
+        blocks: &[Arc<VisitBlock>],
+    ) -> EventSet {
+        let others = (0..self.len()).fold(events, |rest, goal| {
+            rest.difference(self.matching(goal, events, blocks))
+        });
+        events.difference(others)
+    }
+
     pub(crate) const fn len(&self) -> usize {
         self.goals.len()
     }

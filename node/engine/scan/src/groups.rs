@@ -3,13 +3,15 @@
 use std::sync::Arc;
 
 use hashbrown::HashMap;
-use ringtail_analytics::block::{
-    EventColumn, HitKind, PackedColumn, TextTable, VisitBlock, item_field,
+use ringtail_analytics::{
+    NO_VALUE,
+    block::{Details, EventColumn, HitKind, PackedColumn, TextTable, VisitBlock, item_field},
 };
 use ringtail_proto::Text;
 use smallvec::SmallVec;
 
 use crate::{
+    event_set::{EventSet, MatchBitmaps},
     field::{Attribute, Field},
     field_values::FieldValues,
     filter::Filter,
@@ -39,6 +41,10 @@ pub(crate) struct Groups {
     by_key: HashMap<GroupKey, u32>,
     /// The conditions on single items with their cached results, if a field belongs to items.
     item_filter: Option<(Filter, ValueCache<bool>)>,
+    /// Whether a field is the goal, and whether one is the name of a property. An event without any then has no group.
+    is_by_goal: bool,
+    is_by_property_name: bool,
+    with_properties: MatchBitmaps,
 }
 
 impl Groups {
@@ -49,6 +55,9 @@ impl Groups {
         Self {
             fields: field_values.collect(),
             attribute: fields.first().and_then(Field::attribute),
+            is_by_goal: fields.contains(&Field::Goal),
+            is_by_property_name: fields.contains(&Field::PropertyName),
+            with_properties: MatchBitmaps::default(),
             keys: Vec::new(),
             by_key: HashMap::new(),
             item_filter: fields
@@ -61,8 +70,37 @@ impl Groups {
     /// Drops the results that refer to the blocks of a window. The groups keep their numbers.
     pub(crate) fn forget_blocks(&mut self) {
         self.fields.iter_mut().for_each(FieldValues::forget_blocks);
+        self.with_properties = MatchBitmaps::default();
         if let Some((_, cache)) = &mut self.item_filter {
             *cache = ValueCache::default();
+        }
+    }
+
+    /// Returns whether [`Self::grouped`] can remove events.
+    pub(crate) const fn can_omit_events(&self) -> bool {
+        self.is_by_goal || self.is_by_property_name
+    }
+
+    /// Removes the events that are known to have no group from a set.
+    #[inline]
+    pub(crate) fn grouped(
+        &mut self,
+        events: EventSet,
+        goals: &mut GoalMatcher,
+        blocks: &[Arc<VisitBlock>],
+    ) -> EventSet {
+        if self.is_by_goal {
+            goals.matching_any(events, blocks)
+        } else if self.is_by_property_name {
+            self.with_properties.matching(events, || {
+                let has_property =
+                    |details: &Details| details.values.iter().any(|it| it.key != NO_VALUE);
+                blocks
+                    .get(events.block as usize)
+                    .map_or_else(Vec::new, |block| block.details_bitmap(has_property))
+            })
+        } else {
+            events
         }
     }
 

@@ -78,7 +78,14 @@ impl History {
         reserved?;
         let index = VisitIndex::load(source, &links, || {
             let (mut people, memory) = (IdSet::default(), source.reserve(0)?);
-            Windows::new(source, periods, BlockForm::Hours).for_each(|plan| {
+            Windows::new(
+                source,
+                periods,
+                BlockForm::Visits {
+                    with_descriptions: false,
+                },
+            )
+            .for_each(|plan| {
                 let window = SiteVisits::load(source, plan, None, None)?;
                 people.extend(
                     people_in(&window, &links)?

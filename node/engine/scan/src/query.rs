@@ -113,6 +113,13 @@ impl ScanQuery {
         self.group_by.iter().any(is_needed) || self.filter.uses_field(is_needed)
     }
 
+    /// Returns whether the query reads titles, search terms, items or Web Vitals.
+    pub(crate) fn needs_descriptions(&self) -> bool {
+        self.has_measure(Measure::WebVitals)
+            || self.group_by.iter().any(Field::is_description)
+            || self.filter.uses_field(Field::is_description)
+    }
+
     /// Returns whether the events with revenue or an order, and the attributes of their visits, decide the result.
     pub(crate) fn needs_only_sales(&self) -> bool {
         self.filter.result_without_sale() == Some(false)

@@ -18,11 +18,12 @@ use smallvec::SmallVec;
 use crate::{
     People, RevenueConverter, ScanError, ScanSource,
     cache::Derived,
+    excerpts::DerivedBlocks,
     history::VisitNumbers,
     refs::ValueRef,
-    source::{DerivedBlocks, memory_bytes},
+    source::memory_bytes,
     whole_visits::SegmentRef,
-    windows::{WindowPlan, overlaps, run_span},
+    windows::{BlockForm, WindowPlan, overlaps, run_span},
 };
 
 const VISIT_MS_MAX: i64 = VISIT_HOURS_MAX * HOUR_MS;
@@ -46,7 +47,11 @@ pub(crate) struct SiteVisits {
     pub(crate) histories: VisitNumbers,
     /// Whether the first source of some person was folded into the remainder.
     pub(crate) lacks_first_sources: bool,
-    /// The excerpts by day. They hold their own reservations.
+    /// Whether some blocks lack the titles, search terms, items and Web Vitals of their events.
+    pub(crate) lacks_descriptions: bool,
+    /// The joined days among the stored hours. They hold their own reservations.
+    _days: Vec<Arc<DerivedBlocks>>,
+    /// The excerpts by day, which also do.
     excerpts: Vec<(i64, Arc<DerivedBlocks>)>,
     _memory: Reservation,
 }
@@ -64,12 +69,33 @@ impl SiteVisits {
             .hot_blocks(UnixMillis(plan.range.start), UnixMillis(plan.range.end));
         let mut blocks = Vec::from_iter(hot.blocks.into_iter().map(Arc::new));
         source.count_read(memory_bytes(&blocks))?;
-        let stored = blocks.len()..blocks.len() + plan.hours.len();
+        let first_stored = blocks.len();
         blocks.extend(plan.hours);
+        let (memory, mut days) = (source.reserve(memory_bytes(&blocks))?, Vec::new());
+        if let BlockForm::Visits { with_descriptions } = plan.form {
+            for day in plan.days.clone() {
+                let joined = source.excerpt(Excerpt::Visits { with_descriptions }, day)?;
+                source.count_read(joined.reserved_bytes())?;
+                blocks.extend(
+                    joined
+                        .blocks
+                        .iter()
+                        .filter(|it| overlaps(it.run_span, &plan.range))
+                        .cloned(),
+                );
+                days.push(joined);
+            }
+        }
         let mut visits = Self {
-            _memory: source.reserve(memory_bytes(&blocks))?,
+            _memory: memory,
+            lacks_descriptions: !days.is_empty()
+                && plan.form
+                    == BlockForm::Visits {
+                        with_descriptions: false,
+                    },
+            _days: days,
+            stored: first_stored..blocks.len(),
             blocks,
-            stored,
             near: plan.near,
             period: plan.period,
             range: plan.range,
@@ -80,14 +106,17 @@ impl SiteVisits {
             lacks_first_sources: false,
             excerpts: Vec::new(),
         };
-        if plan.excerpt == Excerpt::Sales {
+        let excerpt = if plan.form == BlockForm::Sales {
             visits.add_excerpts(
                 source,
                 Excerpt::Sales,
                 visits.range.start..=visits.range.end - 1,
             )?;
-        }
-        visits.complete_runs(source, plan.excerpt)?;
+            Excerpt::Sales
+        } else {
+            Excerpt::LongRuns
+        };
+        visits.complete_runs(source, excerpt)?;
         if let Some(history) = people.and_then(|people| people.history.as_ref()) {
             history.number_visits(&mut visits, source)?;
         }

@@ -8,16 +8,15 @@ use std::{
     },
 };
 
-use ringtail_analytics::{
-    DAY_MS, SiteView,
-    block::{Excerpt, ExcerptWriter, VisitBlock},
+use ringtail_analytics::{DAY_MS, SiteView, block::VisitBlock};
+use ringtail_proto::{
+    Generation, HourStart, LogIndex, Reservation, RowReader, SiteGeneration, SiteRow,
 };
-use ringtail_proto::{Generation, HourStart, Reservation, RowReader, SiteGeneration, SiteRow};
 
 use crate::{
     ScanCache, ScanError, UserLinks,
-    cache::{Derived, DerivedKey, ENTRY_BYTES},
-    site_visits::row_error_for,
+    cache::{Derived, DerivedKey, LinksVersion},
+    user_links::AllLinks,
 };
 
 /// Runs a function on each available thread and waits for all of them.
@@ -56,38 +55,28 @@ pub struct ScanLimits {
     pub ids_bytes_max: usize,
 }
 
-/// Blocks that were derived from stored hours.
-pub(crate) struct DerivedBlocks {
-    pub(crate) blocks: Vec<Arc<VisitBlock>>,
-    memory: Reservation,
-}
-
-impl Derived for DerivedBlocks {
-    fn reserved_bytes(&self) -> usize {
-        self.memory.bytes()
-    }
-}
-
 impl ScanSource<'_> {
     /// Returns the links between the site's visitors and users.
     ///
     /// # Errors
     /// Fails if they exceed a limit, a row cannot be read, or the query is cancelled.
     pub fn user_links(&self) -> Result<Arc<UserLinks>, ScanError> {
-        self.cached(
-            DerivedKey::UserLinks(
-                self.view.ledger_version(),
-                self.view.settings().visit_timeout_ms,
-            ),
-            || {
+        let load = |version| {
+            let all = self.cached(DerivedKey::AllLinks(version), || {
                 let memory = self
                     .cache
                     .memory
                     .child(self.limits.read_bytes_max.unwrap_or(usize::MAX));
-                UserLinks::load(self.view, self.rows, &memory, self.is_cancelled)?
-                    .ok_or(ScanError::TooManyEvents)
-            },
-        )
+                AllLinks::load(self.view, self.rows, &memory, self.is_cancelled)
+            })?;
+            UserLinks::update(all, self.view, self.rows)
+        };
+        let links = match load(LinksVersion::Since(self.view.link_changes_since()))? {
+            Some(links) => links,
+            None => load(LinksVersion::At(self.view.ledger_version()))?
+                .expect("links of the view's own version have no changes"),
+        };
+        Ok(Arc::new(links))
     }
 
     /// Fails if the query is cancelled.
@@ -151,15 +140,12 @@ impl ScanSource<'_> {
         key: DerivedKey,
         compute: impl FnOnce() -> Result<T, ScanError>,
     ) -> Result<Arc<T>, ScanError> {
-        let site = SiteGeneration {
-            site: self.view.site(),
-            generation: self.generation,
-        };
         let keep_waiting = || match self.limits.read_bytes_max {
             Some(_) => Err(ScanError::TooManyEvents),
             None => self.check(),
         };
-        self.cache.derived(&(site, key), keep_waiting, compute)
+        self.cache
+            .derived(&(self.site(), key), keep_waiting, compute)
     }
 
     /// Calls `each` for the stored hours that begin in a range, in order, until it breaks.
@@ -205,69 +191,18 @@ impl ScanSource<'_> {
         Ok(blocks)
     }
 
-    /// Returns an excerpt of the stored hours that begin on a UTC day, which is counted from 1970. If those hours allow no
-    /// excerpt, it returns them whole.
-    pub(crate) fn excerpt(
-        &self,
-        excerpt: Excerpt,
-        day: i64,
-    ) -> Result<Arc<DerivedBlocks>, ScanError> {
+    /// Returns the stored part of a UTC day, which is counted from 1970, and its version.
+    pub(crate) fn stored_day(&self, day: i64) -> (Range<i64>, LogIndex) {
         let range = day * DAY_MS..((day + 1) * DAY_MS).min(self.view.hot_from().0);
         let version = self.view.last_rewrite_before(HourStart(range.end));
-        self.cached(DerivedKey::Excerpt(excerpt, range.clone(), version), || {
-            let (mut writer, mut is_complete) = (ExcerptWriter::new(excerpt), true);
-            self.for_each_hour(range.clone(), |hour| {
-                self.check()?;
-                is_complete = writer.accepts(&hour);
-                if !is_complete {
-                    return Ok(ControlFlow::Break(()));
-                }
-                let _memory = self.reserve(hour.memory_bytes())?;
-                writer.add(&hour).map_err(row_error_for(&hour))?;
-                Ok(ControlFlow::Continue(()))
-            })?;
-            self.keep(if is_complete {
-                Vec::from_iter(writer.finish().map(Arc::new))
-            } else {
-                self.hours(range)?
-            })
-        })
+        (range, version)
     }
 
-    /// Returns the stored hours of a range as one block, if they fit into a window. Joining takes longer than a scan, so
-    /// it happens only when the range is read again.
-    pub(crate) fn joined_hours(
-        &self,
-        range: Range<i64>,
-    ) -> Result<Option<Arc<VisitBlock>>, ScanError> {
-        let (version, mut is_first) = (self.view.last_rewrite_before(HourStart(range.end)), false);
-        self.cached(DerivedKey::Requested(range.clone(), version), || {
-            is_first = true;
-            self.keep(Vec::new())
-        })?;
-        if is_first {
-            return Ok(None);
+    pub(crate) fn site(&self) -> SiteGeneration {
+        SiteGeneration {
+            site: self.view.site(),
+            generation: self.generation,
         }
-        let joined = self.cached(DerivedKey::Joined(range.clone(), version), || {
-            let (mut hours, memory) = (Vec::new(), self.reserve(0)?);
-            self.for_each_hour(range, |hour| {
-                memory.grow(hour.memory_bytes())?;
-                hours.push(hour);
-                if memory.bytes() > self.limits.window_bytes {
-                    hours.clear();
-                    return Ok(ControlFlow::Break(()));
-                }
-                Ok(ControlFlow::Continue(()))
-            })?;
-            self.keep(Vec::from_iter(VisitBlock::join(&hours).map(Arc::new)))
-        })?;
-        self.count_read(joined.reserved_bytes())?;
-        Ok(joined.blocks.first().cloned())
-    }
-
-    fn keep(&self, blocks: Vec<Arc<VisitBlock>>) -> Result<DerivedBlocks, ScanError> {
-        let memory = self.reserve(ENTRY_BYTES + memory_bytes(&blocks))?;
-        Ok(DerivedBlocks { blocks, memory })
     }
 }
 

@@ -71,7 +71,9 @@ impl<'a> Scan<'a> {
         let form = if self.query.needs_only_sales() {
             BlockForm::Sales
         } else {
-            BlockForm::JoinedHours
+            BlockForm::Visits {
+                with_descriptions: self.query.needs_descriptions(),
+            }
         };
         let mut next_id = Some(0);
         while let Some(first_id) = next_id {

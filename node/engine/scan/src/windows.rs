@@ -11,34 +11,43 @@ use ringtail_analytics::{
 };
 use ringtail_proto::UnixMillis;
 
-use crate::{ScanError, ScanSource};
+use crate::{
+    ScanError, ScanSource,
+    joined_days::{DayChooser, Stretch},
+};
 
 /// The latest stored hours are often rewritten, because of late events and ongoing visits.
 const STABLE_AFTER_MS: i64 = 6 * HOUR_MS;
+/// A shorter period is read hour by hour.
+const JOINED_PERIOD_MS_MIN: i64 = 12 * HOUR_MS;
 /// The length of a window of sales.
 const SALES_WINDOW_MS: i64 = 8 * DAY_MS;
 
 /// The form in which a query reads stored visits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BlockForm {
-    /// One block for each hour.
-    Hours,
-    /// Like `Hours`, but a small period that is read repeatedly has one block.
-    JoinedHours,
+    /// One block for each hour, or for each small day that is read repeatedly.
+    Visits {
+        /// See [`Excerpt::Visits`].
+        with_descriptions: bool,
+    },
     /// Only the parts in [`Excerpt::Sales`].
     Sales,
 }
 
 /// A part of a period, with the stored hours in and around it. They are not decompressed yet.
+#[derive(Clone)]
 pub(crate) struct WindowPlan {
     /// The position among all windows of the query.
     pub(crate) number: usize,
     pub(crate) period: Range<i64>,
     pub(crate) range: Range<i64>,
     pub(crate) hours: Vec<Arc<VisitBlock>>,
-    /// Segments in this range come from `hours`, and all others from excerpts.
+    /// The UTC days that the window reads as joined blocks instead of `hours`.
+    pub(crate) days: Range<i64>,
+    /// Segments in this range come from `hours` or `days`, and all others from excerpts.
     pub(crate) near: Range<i64>,
-    pub(crate) excerpt: Excerpt,
+    pub(crate) form: BlockForm,
 }
 
 /// The windows that no thread has taken yet.
@@ -47,6 +56,7 @@ pub(crate) struct Windows<'a>(Mutex<Cursor<'a>>);
 struct Cursor<'a> {
     source: &'a ScanSource<'a>,
     form: BlockForm,
+    days: DayChooser<'a>,
     /// The current period and the later ones.
     periods: &'a [Range<i64>],
     /// The start of the next window, unless that is the first of its period.
@@ -58,7 +68,7 @@ struct Cursor<'a> {
 }
 
 impl<'a> Windows<'a> {
-    pub(crate) const fn new(
+    pub(crate) fn new(
         source: &'a ScanSource<'a>,
         periods: &'a [Range<i64>],
         form: BlockForm,
@@ -66,6 +76,7 @@ impl<'a> Windows<'a> {
         Self(Mutex::new(Cursor {
             source,
             form,
+            days: DayChooser::new(source),
             periods,
             next_ms: None,
             taken: 0,
@@ -85,6 +96,13 @@ impl<'a> Windows<'a> {
             .inspect_err(|_| self.cursor().periods = &[])
     }
 
+    /// Makes the remaining windows keep the titles, search terms, items and Web Vitals.
+    pub(crate) fn require_descriptions(&self) {
+        if let BlockForm::Visits { with_descriptions } = &mut self.cursor().form {
+            *with_descriptions = true;
+        }
+    }
+
     fn cursor(&self) -> MutexGuard<'_, Cursor<'a>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -102,7 +120,8 @@ impl Cursor<'_> {
             if self.next_ms.unwrap_or(period.start) < period.end {
                 return self.plan(period).map(Some);
             }
-            (self.periods, self.next_ms, self.hours) = (later, None, Vec::new());
+            (self.periods, self.next_ms) = (later, None);
+            self.forget_hours();
         }
         Ok(None)
     }
@@ -110,21 +129,35 @@ impl Cursor<'_> {
     fn plan(&mut self, period: Range<i64>) -> Result<WindowPlan, ScanError> {
         let start = self.next_ms.unwrap_or(period.start);
         let stored_end = period.end.min(self.source.view.hot_from().0);
-        let (end, excerpt) = match self.form {
+        let (is_joined, end) = match self.form {
             BlockForm::Sales => (
+                false,
                 (start.div_euclid(SALES_WINDOW_MS) + 1) * SALES_WINDOW_MS,
-                Excerpt::Sales,
             ),
-            BlockForm::Hours | BlockForm::JoinedHours => {
-                (self.load_own_hours(start..stored_end)?, Excerpt::LongRuns)
+            BlockForm::Visits { with_descriptions } => {
+                let is_long = start < stored_end
+                    && period.end.saturating_sub(period.start) >= JOINED_PERIOD_MS_MIN;
+                let chosen = is_long
+                    .then(|| self.days.choose(&(start..stored_end), with_descriptions))
+                    .transpose()?;
+                match chosen.unwrap_or(Stretch::Hours { end_ms: stored_end }) {
+                    Stretch::Hours { end_ms } => (false, self.load_own_hours(start..end_ms)?),
+                    Stretch::Joined { end_ms } => (true, end_ms),
+                }
             }
         };
         // The last window also takes the hours in memory.
         let range = start..if end < stored_end { end } else { period.end };
-        let near = if self.form == BlockForm::Sales {
-            0..0
+        let (days, near) = if is_joined {
+            self.forget_hours();
+            let near = self.reach_of_short_runs(&range);
+            let last_ms = near.end.min(self.source.view.hot_from().0) - 1;
+            let days = near.start.div_euclid(DAY_MS)..last_ms.div_euclid(DAY_MS) + 1;
+            (days.clone(), days.start * DAY_MS..days.end * DAY_MS)
+        } else if self.form == BlockForm::Sales {
+            (0..0, 0..0)
         } else {
-            self.load_neighbours(&range)?
+            (0..0, self.load_neighbours(&range)?)
         };
         let hours = self
             .hours
@@ -138,29 +171,31 @@ impl Cursor<'_> {
             period,
             range,
             hours,
+            days,
             near,
-            excerpt,
+            form: self.form,
         })
+    }
+
+    fn forget_hours(&mut self) {
+        (self.hours, self.loaded) = (Vec::new(), 0..0);
+    }
+
+    /// Returns the range in which the hours of a window's short runs begin.
+    fn reach_of_short_runs(&self, window: &Range<i64>) -> Range<i64> {
+        let first = UnixMillis(window.start - Excerpt::SHORT_RUN_MS_MAX);
+        self.source.view.zone().hour_of(first).0
+            ..window.end.saturating_add(Excerpt::SHORT_RUN_MS_MAX)
     }
 
     /// Loads the first hours of a range until they fill a window, and returns their end.
     fn load_own_hours(&mut self, range: Range<i64>) -> Result<i64, ScanError> {
         let (source, zone) = (self.source, self.source.view.zone());
         let first_hour = zone.hour_of(UnixMillis(range.start)).0;
-        if self.next_ms.is_none() {
+        if self.loaded.is_empty() {
             self.loaded = first_hour..first_hour;
-            let stable = first_hour..stable_end_ms(source).min(range.end);
-            if self.form == BlockForm::JoinedHours
-                && !stable.is_empty()
-                && let Some(joined) = source.joined_hours(stable.clone())?
-            {
-                (self.hours, self.loaded) = (vec![joined], stable);
-            }
         }
-        let own = self
-            .hours
-            .iter()
-            .filter(|block| block.hour.0 >= first_hour && !block.is_joined());
+        let own = self.hours.iter().filter(|block| block.hour.0 >= first_hour);
         let mut bytes: usize = own.map(|block| block.memory_bytes()).sum();
         if bytes < source.limits.window_bytes {
             let unread = self.loaded.end..range.end;
@@ -183,8 +218,7 @@ impl Cursor<'_> {
     fn load_neighbours(&mut self, window: &Range<i64>) -> Result<Range<i64>, ScanError> {
         let zone = self.source.view.zone();
         let hour_of = |ms| zone.hour_of(UnixMillis(ms));
-        let near = hour_of(window.start - Excerpt::SHORT_RUN_MS_MAX).0
-            ..window.end.saturating_add(Excerpt::SHORT_RUN_MS_MAX);
+        let near = self.reach_of_short_runs(window);
         self.hours.retain(|block| block.span().end > near.start);
         let Some((first_ms, last_ms)) = run_span(&self.hours, window) else {
             return Ok(near);

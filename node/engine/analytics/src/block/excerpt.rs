@@ -1,4 +1,4 @@
-//! Excerpts: blocks with a small part of the visits of several hours, and with a dictionary of their own.
+//! Excerpts: blocks with the visits of several hours or a part of them, and with a dictionary of their own.
 
 use std::{ops::Range, sync::OnceLock};
 
@@ -11,11 +11,11 @@ use super::{
 use crate::{
     HOUR_MS, RowError,
     rows::{
-        columns::{PackedColumn, decode_id},
+        columns::PackedColumn,
         event_columns::EventColumn,
         joined_values::{JoinedValues, ValueCopier},
     },
-    visit::{hit_sum::HitKind, remap::Remap},
+    visit::{details::Details, remap::Remap},
 };
 
 /// The part of the visits that an excerpt has.
@@ -25,11 +25,24 @@ pub enum Excerpt {
     Sales,
     /// The runs that are longer than [`Self::SHORT_RUN_MS_MAX`], with all their events.
     LongRuns,
+    /// All visits. A scan of small hours spends most of its time on their dictionaries, which repeat each other.
+    Visits {
+        /// Whether the events other than sales keep their titles, search terms, items and Web Vitals.
+        with_descriptions: bool,
+    },
 }
 
 impl Excerpt {
     /// The length of the longest run that [`Self::LongRuns`] omits.
     pub const SHORT_RUN_MS_MAX: i64 = 2 * HOUR_MS;
+
+    /// Returns the approximate memory that an hour takes in an excerpt of visits without descriptions.
+    #[must_use]
+    pub fn joined_bytes(hour: &VisitBlock) -> usize {
+        /// The columns of an event, and its share of the dictionary.
+        const EVENT_BYTES: usize = 28;
+        hour.segment_count() * size_of::<BlockSegment>() + hour.events * EVENT_BYTES
+    }
 }
 
 /// Builds an excerpt from consecutive hours.
@@ -57,17 +70,23 @@ impl ExcerptWriter {
         }
     }
 
-    /// Returns false for an hour that is not stored by column, or that follows a clock change of half an hour.
+    /// Returns true for an hour that is stored by column and for a joined day, unless it follows a clock change of half an hour.
     #[must_use]
     pub fn accepts(&self, hour: &VisitBlock) -> bool {
-        hour.stored.is_some()
+        (hour.stored.is_some() || hour.is_joined())
             && self
                 .span
                 .as_ref()
                 .is_none_or(|span| (hour.hour.0 - span.start) % HOUR_MS == 0)
     }
 
-    /// Adds the next hour, which the writer must [accept](Self::accepts).
+    /// Returns whether an added hour has folded some of the excerpt's values into its remainder.
+    #[must_use]
+    pub const fn has_folded_values(&self) -> bool {
+        self.values.has_folded_values
+    }
+
+    /// Adds the next hour or a joined day, which the writer must [accept](Self::accepts).
     ///
     /// # Errors
     /// Fails if the hour's row is corrupt.
@@ -79,13 +98,24 @@ impl ExcerptWriter {
             return Ok(());
         }
         hour.unpack(&ColumnSet::EVERYTHING)?;
-        let sales = (self.excerpt == Excerpt::Sales).then(|| sales_bitmap(hour));
+        let sales =
+            (self.excerpt == Excerpt::Sales).then(|| hour.details_bitmap(Details::is_of_sale));
         let is_kept = |position: usize| {
             sales.as_ref().is_none_or(|bits| {
                 bits.get(position / 64)
                     .is_some_and(|word| word >> (position % 64) & 1 == 1)
             })
         };
+        let Some(BlockValues::FromRow(from)) = hour.values() else {
+            unreachable!("the hour is stored by column, and was unpacked");
+        };
+        let with_descriptions = self.excerpt
+            != Excerpt::Visits {
+                with_descriptions: false,
+            };
+        let mut copier = ValueCopier::new(from, &mut self.values, with_descriptions);
+        // The position of each kept event, and its time since the previous one.
+        let mut events = Vec::new();
         for (number, segment) in (0..).zip(hour.segments()) {
             let unlisted = hour.unlisted(number);
             let is_selected = match self.excerpt {
@@ -96,57 +126,44 @@ impl ExcerptWriter {
                         || segment.positions().any(is_kept)
                 }
                 Excerpt::LongRuns => is_long(segment.run),
+                Excerpt::Visits { .. } => true,
             };
-            if is_selected {
-                self.copy(hour, segment, unlisted, is_kept);
+            if !is_selected {
+                continue;
             }
+            let (first_event, mut previous_ms) = (self.events, segment.first);
+            let times = segment.positions().zip(hour.times(segment));
+            for (position, offset_ms) in times.filter(|(position, _)| is_kept(*position)) {
+                events.push((position, offset_ms.wrapping_sub(previous_ms)));
+                (self.events, previous_ms) = (self.events + 1, offset_ms);
+            }
+            let mut unlisted = unlisted.cloned().map(Box::new);
+            if let Some(unlisted) = &mut unlisted {
+                unlisted.views.remap(&mut copier);
+            }
+            let copy = BlockSegment {
+                client: copier.client(segment.client),
+                geo: copier.geo(segment.geo),
+                acquisition: copier.acquisition(segment.acquisition),
+                events: (first_event, self.events),
+                ..*segment
+            };
+            self.segments.push((copy, unlisted));
+        }
+        for (column, numbers) in EventColumn::ALL.into_iter().zip(&mut self.columns) {
+            let stored = hour.column(column);
+            numbers.extend(events.iter().map(|(position, step_ms)| match column {
+                EventColumn::Time => *step_ms,
+                _ => copier.number(
+                    column,
+                    stored.and_then(|it| it.get(*position)).unwrap_or_default(),
+                ),
+            }));
         }
         Ok(())
     }
 
-    fn copy(
-        &mut self,
-        hour: &VisitBlock,
-        segment: &BlockSegment,
-        unlisted: Option<&UnlistedEvents>,
-        is_kept: impl Fn(usize) -> bool,
-    ) {
-        let Some(BlockValues::FromRow(from)) = hour.values() else {
-            unreachable!("the hour is stored by column, and was unpacked");
-        };
-        let mut copier = ValueCopier {
-            from,
-            to: &mut self.values,
-        };
-        let (first_event, mut previous_ms) = (self.events, segment.first);
-        let events = segment.positions().zip(hour.times(segment));
-        for (position, offset_ms) in events.filter(|(position, _)| is_kept(*position)) {
-            for (column, numbers) in EventColumn::ALL.into_iter().zip(&mut self.columns) {
-                numbers.push(match column {
-                    EventColumn::Time => offset_ms.wrapping_sub(previous_ms),
-                    _ => copier.number(column, hour.number(column, position).unwrap_or_default()),
-                });
-            }
-            (self.events, previous_ms) = (self.events + 1, offset_ms);
-        }
-        let mut unlisted = unlisted.cloned().map(Box::new);
-        if let Some(unlisted) = &mut unlisted {
-            unlisted.views.remap(&mut copier);
-        }
-        let copy = BlockSegment {
-            client: copier.client(segment.client),
-            geo: copier.geo(segment.geo),
-            acquisition: copier.acquisition(segment.acquisition),
-            events: (first_event, self.events),
-            ..*segment
-        };
-        self.segments.push((copy, unlisted));
-    }
-
-    /// Returns the excerpt, or `None` if it is empty.
-    #[must_use]
-    pub fn finish(mut self) -> Option<VisitBlock> {
-        let span = self.span?;
+    fn remove_runs_without_events(&mut self, span: &Range<i64>) {
         let key = |segment: &BlockSegment| (segment.visitor, segment.run.0);
         let with_events = self
             .segments
@@ -157,6 +174,15 @@ impl ExcerptWriter {
         self.segments.retain(|(it, _)| {
             with_events.contains(&key(it)) || it.run.0 < span.start || it.run.1 >= span.end
         });
+    }
+
+    /// Returns the excerpt, or `None` if it is empty.
+    #[must_use]
+    pub fn finish(mut self) -> Option<VisitBlock> {
+        let span = self.span.take()?;
+        if self.excerpt == Excerpt::Sales {
+            self.remove_runs_without_events(&span);
+        }
         let segments = Vec::from_iter(self.segments.iter().map(|(segment, _)| *segment));
         let unlisted = (0..)
             .zip(self.segments)
@@ -176,14 +202,4 @@ impl ExcerptWriter {
             ..VisitBlock::default()
         })
     }
-}
-
-fn sales_bitmap(hour: &VisitBlock) -> Vec<u64> {
-    hour.match_bitmap(EventColumn::Details, |number| {
-        let details = hour
-            .values()
-            .and_then(|values| values.details(decode_id(number)));
-        details
-            .is_some_and(|it| it.revenue.is_some() || it.values_of(HitKind::ORDER).next().is_some())
-    })
 }

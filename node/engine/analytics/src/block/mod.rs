@@ -5,7 +5,6 @@
 
 mod excerpt;
 mod hot_blocks;
-mod joined;
 mod unlisted;
 mod visit_block;
 mod writer;

@@ -365,6 +365,15 @@ impl VisitBlock {
         }
     }
 
+    /// Like [`Self::match_bitmap`], for the events whose details satisfy the predicate.
+    pub fn details_bitmap(&self, is_needed: impl Fn(&Details) -> bool) -> Vec<u64> {
+        self.match_bitmap(EventColumn::Details, |number| {
+            self.values()
+                .and_then(|values| values.details(decode_id(number)))
+                .is_some_and(&is_needed)
+        })
+    }
+
     /// Returns the [`kind_code`] of an event.
     #[inline]
     pub fn kind(&self, position: usize) -> u8 {

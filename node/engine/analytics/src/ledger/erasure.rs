@@ -111,8 +111,9 @@ impl LedgerErasure {
                         .retain(|it| it.user != key);
                 }
             }
-            *ledger.person_mut(key, rows)? = Arc::unwrap_or_clone(after);
+            ledger.change_person(key, rows, |person| *person = Arc::unwrap_or_clone(after))?;
         }
+        ledger.restart_link_changes();
         Ok(())
     }
 }

@@ -28,6 +28,8 @@ pub struct Alias {
 pub struct MergedUsers {
     /// The id that replaces each former one.
     replacements: IdMap<u64, u64>,
+    /// The ids that an alias without a key names as former ones.
+    disputed: IdSet<u64>,
 }
 
 impl MergedUsers {
@@ -44,6 +46,10 @@ impl MergedUsers {
         aliases.sort_unstable();
         let unverified = aliases.iter().filter(|alias| alias.is_unverified);
         let mut replaceable: IdSet<u64> = unverified.map(|alias| alias.former).collect();
+        let mut merged = Self {
+            disputed: replaceable.clone(),
+            ..Self::default()
+        };
         if !replaceable.is_empty() {
             view.for_each_user(rows, &mut |user, links| {
                 if links.iter().any(VisitorLink::is_verified) {
@@ -52,7 +58,6 @@ impl MergedUsers {
                 ControlFlow::Continue(())
             })?;
         }
-        let mut merged = Self::default();
         for alias in aliases {
             let user = merged.find(alias.user);
             // The customers of a shared computer all replace the same anonymous id, so only its first alias counts.
@@ -85,6 +90,12 @@ impl MergedUsers {
     #[must_use]
     pub fn current(&self, user: u64) -> u64 {
         self.replacements.get(&user).copied().unwrap_or(user)
+    }
+
+    /// Returns true if a link of a user decides whether an alias counts.
+    #[must_use]
+    pub fn depends_on(&self, (link, user): (VisitorLink, u64)) -> bool {
+        link.is_verified() && self.disputed.contains(&user)
     }
 
     /// Returns the keys of a user's other ids.

@@ -5,6 +5,7 @@ mod erasure;
 mod expired_orders;
 mod expired_sales;
 mod imported;
+mod link_changes;
 mod lookup;
 mod merged_users;
 mod order;
@@ -23,6 +24,7 @@ use std::{
 };
 
 use ringtail_proto::{HourStart, LogIndex, RowReader, RowWrite, SiteRow};
+use smallvec::SmallVec;
 
 pub(crate) use erasure::{LedgerErasure, LedgerKeys};
 pub(crate) use expired_orders::EXPIRED_ORDER_ROWS;
@@ -31,6 +33,7 @@ use expired_sales::ExpiredSales;
 pub use expired_sales::{SalesKind, SalesTotal};
 use imported::ImportedRows;
 pub use imported::{TOTALS_ID_BITS, TotalsCatalog};
+use link_changes::LinkChanges;
 pub use lookup::OrderSender;
 pub use merged_users::{Alias, MergedUsers};
 pub use order::CopyStatus;
@@ -86,6 +89,7 @@ pub(crate) struct Ledger {
     /// The number of items in the changed sales.
     unsaved_items: usize,
     pub(crate) imported: ImportedRows,
+    link_changes: LinkChanges,
     /// No entry after this one has changed the ledger.
     pub(crate) changed_at: LogIndex,
 }
@@ -129,6 +133,13 @@ impl Ledger {
         let (after, buyer) = (sales_by_row(order), order.buyer_link());
         if buyer != buyer_before {
             self.buyers.set(SiteRow::Buyer(key), buyer);
+            match buyer.filter(|_| buyer_before.is_none()) {
+                Some((user, link)) => {
+                    self.link_changes
+                        .record(self.changed_at, link.visitor, Some((link, user)))
+                }
+                None => self.restart_link_changes(),
+            }
         }
         for row in before.keys().filter(|row| !after.contains_key(row)) {
             self.sales.get_mut(*row, rows)?.remove(&key);
@@ -142,13 +153,28 @@ impl Ledger {
         Ok(result)
     }
 
-    /// Returns a person for modification. A new person is empty.
-    pub(crate) fn person_mut(
+    /// Changes a person, who is empty if they are new.
+    pub(crate) fn change_person(
         &mut self,
         key: u64,
         rows: &dyn RowReader,
-    ) -> Result<&mut Person, StateError> {
-        self.people.get_mut(SiteRow::Person(key), rows)
+        change: impl FnOnce(&mut Person),
+    ) -> Result<(), StateError> {
+        let person = self.people.get_mut(SiteRow::Person(key), rows)?;
+        let before = SmallVec::<[VisitorLink; 4]>::from_slice(&person.links);
+        change(person);
+        self.link_changes
+            .record_user(self.changed_at, key, [&before, &person.links]);
+        Ok(())
+    }
+
+    pub(crate) fn has_link_changes(&self) -> bool {
+        self.link_changes.bytes() > 0
+    }
+
+    /// Makes queries read all links again.
+    pub(crate) fn restart_link_changes(&mut self) {
+        self.link_changes = LinkChanges::since(self.changed_at);
     }
 
     /// Returns the users of a visitor for modification.
@@ -157,6 +183,7 @@ impl Ledger {
         visitor: u64,
         rows: &dyn RowReader,
     ) -> Result<&mut Visitor, StateError> {
+        self.link_changes.record(self.changed_at, visitor, None);
         self.visitors.get_mut(SiteRow::Visitor(visitor), rows)
     }
 
@@ -250,8 +277,9 @@ impl Ledger {
                 .retain(|it| it.last_ms >= time_ms);
         }
         for key in people {
-            self.person_mut(key, rows)?.remove_before(time_ms);
+            self.change_person(key, rows, |person| person.remove_before(time_ms))?;
         }
+        self.restart_link_changes();
         self.remove_summaries(rows, |it| it.needed_until_ms < time_ms)
     }
 
@@ -278,7 +306,10 @@ impl Ledger {
             + self.people.loaded_bytes
             + self.visitors.loaded_bytes
             + self.summaries.loaded_bytes;
-        self.unsaved_rows() * ROW_BYTES + self.unsaved_items * ITEM_BYTES + loaded
+        self.unsaved_rows() * ROW_BYTES
+            + self.unsaved_items * ITEM_BYTES
+            + loaded
+            + self.link_changes.bytes()
     }
 
     /// Adds the writes of the changed rows, and drops those rows from memory.
@@ -293,7 +324,10 @@ impl Ledger {
             writes.extend(ledger.expired_orders.writes());
             writes.extend(ledger.summaries.writes());
             writes.extend(ledger.imported.writes());
-            *ledger = Arc::new(Self::stored_at(ledger.changed_at));
+            *ledger = Arc::new(Self {
+                link_changes: ledger.link_changes.clone(),
+                ..Self::stored_at(ledger.changed_at)
+            });
         }
     }
 
@@ -301,6 +335,7 @@ impl Ledger {
     pub(crate) fn stored_at(changed_at: LogIndex) -> Self {
         Self {
             changed_at,
+            link_changes: LinkChanges::since(changed_at),
             ..Self::default()
         }
     }

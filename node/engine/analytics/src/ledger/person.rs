@@ -169,12 +169,25 @@ impl VisitorLink {
         Self::new(visitor, LinkKind::Buyer, LinkTrust::Verified, time_ms)
     }
 
-    pub(super) fn is_of_buyer(&self) -> bool {
+    /// Returns true if the link comes from an order. A device's own users take precedence over such links.
+    #[must_use]
+    pub fn is_of_buyer(&self) -> bool {
         self.class.kind == LinkKind::Buyer
     }
 
+    /// Returns true if a link of a visitor is a later form of another one. Both come with the keys of their users.
+    #[must_use]
+    pub fn supersedes((new, new_user): (Self, u64), (old, old_user): (Self, u64)) -> bool {
+        // The test of the periods keeps a summary's link from before the new one.
+        new_user == old_user
+            && new.is_of_buyer() == old.is_of_buyer()
+            && new.first_ms <= old.first_ms
+            && old.last_ms <= new.last_ms
+    }
+
     /// Returns true if an event with a key may have made the link.
-    pub(super) const fn is_verified(&self) -> bool {
+    #[must_use]
+    pub const fn is_verified(&self) -> bool {
         !self.class.is_unverified
     }
 

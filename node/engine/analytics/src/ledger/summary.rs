@@ -178,6 +178,7 @@ impl Ledger {
                 it.needed_until_ms,
             )
         };
+        self.restart_link_changes();
         for key in summary.row_keys() {
             let row = self.summaries.get_mut(SiteRow::Summaries(*key), rows)?;
             let position = row.partition_point(|known| subject(known) < subject(summary));
@@ -205,6 +206,7 @@ impl Ledger {
                 affected.extend(summaries.iter().any(&is_removed).then_some(row));
                 ControlFlow::Continue(())
             })?;
+        self.restart_link_changes();
         for row in affected {
             self.summaries
                 .get_mut(row, rows)?

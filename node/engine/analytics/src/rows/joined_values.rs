@@ -10,7 +10,6 @@ use super::{
     columns::{decode_id, encode_id},
     event_columns::EventColumn,
     packed_values::PackedValues,
-    stored_values::{IdTranslation, look_up},
     texts::TextTable,
 };
 use crate::{
@@ -26,6 +25,8 @@ pub(crate) struct JoinedValues {
     geos: Distinct<[u32; Geo::LEN]>,
     acquisitions: Distinct<[u32; Acquisition::LEN]>,
     details: Distinct<Details>,
+    /// Whether a copied value was folded into the remainder.
+    pub(crate) has_folded_values: bool,
 }
 
 struct Distinct<T> {
@@ -43,6 +44,11 @@ impl<T> Default for Distinct<T> {
 }
 
 impl<T: Clone + Eq + Hash> Distinct<T> {
+    fn into_list(mut self) -> Vec<T> {
+        self.all.shrink_to_fit();
+        self.all
+    }
+
     fn intern(&mut self, value: T) -> ValueId {
         let next = self.all.len() as ValueId;
         let all = &mut self.all;
@@ -54,74 +60,66 @@ impl<T: Clone + Eq + Hash> Distinct<T> {
 }
 
 impl JoinedValues {
-    /// Adds the values of an hour and returns the mapping of its ids.
-    pub(crate) fn add(&mut self, hour: &PackedValues) -> IdTranslation {
-        let texts = (0..hour.ends.len() as ValueId).map(|id| self.texts.intern(hour.text(id)));
-        let mut translation = IdTranslation {
-            texts: texts.collect(),
-            ..IdTranslation::default()
-        };
-        let texts = &translation.texts;
-        let clients = hour
-            .clients
-            .iter()
-            .map(|row| row.map(|text| look_up(texts, text)));
-        translation.clients = clients.map(|row| self.clients.intern(row)).collect();
-        let geos = hour
-            .geos
-            .iter()
-            .map(|row| row.map(|text| look_up(texts, text)));
-        translation.geos = geos.map(|row| self.geos.intern(row)).collect();
-        let acquisitions = hour
-            .acquisitions
-            .iter()
-            .map(|row| row.map(|text| look_up(texts, text)));
-        let acquisitions = acquisitions.map(|row| self.acquisitions.intern(row));
-        translation.acquisitions = acquisitions.collect();
-        let mut details = Vec::new();
-        for row in hour.all_details().unwrap_or_default() {
-            details.push(self.details.intern(row.remapped(&mut translation)));
-        }
-        translation.details = details;
-        translation
-    }
-
     pub(crate) fn finish(self) -> PackedValues {
-        let (text, ends) = self.texts.into_parts();
+        let (mut text, mut ends) = self.texts.into_parts();
+        text.shrink_to_fit();
+        ends.shrink_to_fit();
         PackedValues {
             text: Text::from(text),
             ends,
-            clients: self.clients.all,
-            geos: self.geos.all,
-            acquisitions: self.acquisitions.all,
+            clients: self.clients.into_list(),
+            geos: self.geos.into_list(),
+            acquisitions: self.acquisitions.into_list(),
             encoded_details: Bytes::new(),
-            details: Ok(self.details.all).into(),
+            details: Ok(self.details.into_list()).into(),
         }
     }
 }
 
-impl IdTranslation {
-    /// Translates a stored number of a column to the shared dictionary.
-    pub(crate) fn translate_number(&self, column: EventColumn, number: u32) -> u32 {
-        if !column.holds_value_ids() {
-            return number;
-        }
-        let to = match column {
-            EventColumn::Details => &self.details,
-            _ => &self.texts,
-        };
-        encode_id(look_up(to, decode_id(number))) as u32
-    }
-}
-
-/// Copies single values of an hour into a shared dictionary.
+/// Copies the values of an hour that are in use into a shared dictionary.
 pub(crate) struct ValueCopier<'a> {
-    pub(crate) from: &'a PackedValues,
-    pub(crate) to: &'a mut JoinedValues,
+    from: &'a PackedValues,
+    to: &'a mut JoinedValues,
+    /// Whether the events other than sales keep their [descriptions](HitKind::is_description).
+    with_descriptions: bool,
+    /// For each [`Table`], the new ids of the values that were copied.
+    copied: [Vec<Option<ValueId>>; 5],
 }
 
-impl ValueCopier<'_> {
+/// A list of a dictionary.
+#[derive(Clone, Copy)]
+enum Table {
+    Texts,
+    Clients,
+    Geos,
+    Acquisitions,
+    Details,
+}
+
+impl<'a> ValueCopier<'a> {
+    pub(crate) fn new(
+        from: &'a PackedValues,
+        to: &'a mut JoinedValues,
+        with_descriptions: bool,
+    ) -> Self {
+        let details = from.all_details().map_or(0, <[_]>::len);
+        let lens = [
+            from.ends.len(),
+            from.clients.len(),
+            from.geos.len(),
+            from.acquisitions.len(),
+            details,
+        ];
+        Self {
+            from,
+            to,
+            with_descriptions,
+            copied: lens.map(|len| vec![None; len]),
+        }
+    }
+
     /// Copies the value that a stored number of a column refers to, if any, and returns its new number.
+    #[inline]
     pub(crate) fn number(&mut self, column: EventColumn, number: u32) -> u32 {
         match column {
             EventColumn::Details => encode_id(self.details(decode_id(number))) as u32,
@@ -130,11 +128,44 @@ impl ValueCopier<'_> {
         }
     }
 
-    fn string(&mut self, id: ValueId) -> ValueId {
-        match id {
-            NO_VALUE | REMAINDER => id,
-            id => self.to.texts.intern(self.from.text(id)),
+    /// Returns the new id of a value, and calls `copy` on its first use.
+    #[inline]
+    fn translate(
+        &mut self,
+        table: Table,
+        id: ValueId,
+        copy: impl FnOnce(&mut Self) -> Option<ValueId>,
+    ) -> ValueId {
+        let known = self
+            .copied
+            .get(table as usize)
+            .and_then(|ids| ids.get(id as usize));
+        match known {
+            Some(Some(new)) => *new,
+            Some(None) => {
+                let new = copy(self).unwrap_or(NO_VALUE);
+                if let Some(known) = self
+                    .copied
+                    .get_mut(table as usize)
+                    .and_then(|ids| ids.get_mut(id as usize))
+                {
+                    *known = Some(new);
+                }
+                new
+            }
+            None if id == REMAINDER => {
+                self.to.has_folded_values = true;
+                REMAINDER
+            }
+            None => NO_VALUE,
         }
+    }
+
+    #[inline]
+    fn string(&mut self, id: ValueId) -> ValueId {
+        self.translate(Table::Texts, id, |it| {
+            Some(it.to.texts.intern(it.from.text(id)))
+        })
     }
 
     fn strings<const N: usize>(&mut self, table: &[[u32; N]], id: ValueId) -> Option<[u32; N]> {
@@ -148,22 +179,32 @@ impl Remap for ValueCopier<'_> {
     }
 
     fn client(&mut self, value: ValueId) -> ValueId {
-        self.strings(&self.from.clients, value)
-            .map_or(value, |row| self.to.clients.intern(row))
+        self.translate(Table::Clients, value, |it| {
+            it.strings(&it.from.clients, value)
+                .map(|row| it.to.clients.intern(row))
+        })
     }
 
     fn geo(&mut self, value: ValueId) -> ValueId {
-        self.strings(&self.from.geos, value)
-            .map_or(value, |row| self.to.geos.intern(row))
+        self.translate(Table::Geos, value, |it| {
+            it.strings(&it.from.geos, value)
+                .map(|row| it.to.geos.intern(row))
+        })
     }
 
     fn acquisition(&mut self, value: ValueId) -> ValueId {
-        self.strings(&self.from.acquisitions, value)
-            .map_or(value, |row| self.to.acquisitions.intern(row))
+        self.translate(Table::Acquisitions, value, |it| {
+            it.strings(&it.from.acquisitions, value)
+                .map(|row| it.to.acquisitions.intern(row))
+        })
     }
 
     fn details(&mut self, value: ValueId) -> ValueId {
-        let details = self.from.details(value).map(|it| it.remapped(self));
-        details.map_or(value, |details| self.to.details.intern(details))
+        self.translate(Table::Details, value, |it| {
+            let details = it.from.details(value)?;
+            let with_descriptions = it.with_descriptions || details.is_of_sale();
+            let copy = details.remapped_if(it, |kind| with_descriptions || !kind.is_description());
+            Some(it.to.details.intern(copy))
+        })
     }
 }

@@ -11,7 +11,7 @@
 //! A panic while the journal is replayed cannot be skipped like a poisoned entry, because the events were already
 //! accepted. The site's queries then fail, and its events stay in the journal and the log until the bug is fixed.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use ringtail_proto::{HourStart, RowReader, RowWrite, SiteRow};
 use serde::{Deserialize, Serialize};
@@ -155,6 +155,9 @@ impl SiteState {
         &mut self,
         rows: &dyn RowReader,
     ) -> Result<Vec<RowWrite>, StateError> {
+        if self.ledger.has_link_changes() {
+            Arc::make_mut(&mut self.ledger).restart_link_changes();
+        }
         if !self.can_extend_journal() {
             let mut writes = self.checkpoint(rows)?;
             self.unload(&mut writes);

@@ -58,23 +58,24 @@ impl SiteState {
             kind,
         };
         let mut joins = Vec::new();
-        let person = self.ledger_mut().person_mut(user, rows)?;
-        person.link(user_event(event.visitor), trust, flags, &mut joins);
-        if event.visitor_previous != 0 {
-            person.link(user_event(event.visitor_previous), trust, flags, &mut joins);
-        }
-        if let Some(former) = event.extras.as_ref().and_then(|extras| extras.former_user)
-            && flags.uses_order_records()
-        {
-            person.link_former_user(former, trust, event.time_ms);
-        }
-        if flags.follows_user()
-            && !is_absent
-            && trust != LinkTrust::Doubtful
-            && event.role() != EventRole::Identify
-        {
-            person.add_event_without_device(user_event(event.visitor), flags, &mut joins);
-        }
+        self.ledger_mut().change_person(user, rows, |person| {
+            person.link(user_event(event.visitor), trust, flags, &mut joins);
+            if event.visitor_previous != 0 {
+                person.link(user_event(event.visitor_previous), trust, flags, &mut joins);
+            }
+            if let Some(former) = event.extras.as_ref().and_then(|extras| extras.former_user)
+                && flags.uses_order_records()
+            {
+                person.link_former_user(former, trust, event.time_ms);
+            }
+            if flags.follows_user()
+                && !is_absent
+                && trust != LinkTrust::Doubtful
+                && event.role() != EventRole::Identify
+            {
+                person.add_event_without_device(user_event(event.visitor), flags, &mut joins);
+            }
+        })?;
         joins.retain(|join| join.event.time_ms >= self.expiry.applied.closed_before.0);
         for join in joins {
             if join.replaces_visitor {

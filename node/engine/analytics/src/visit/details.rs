@@ -44,6 +44,11 @@ impl Details {
         self.values.iter().any(|detail| detail.kind == kind)
     }
 
+    /// Returns true if the event has revenue or represents an order.
+    pub(crate) fn is_of_sale(&self) -> bool {
+        self.revenue.is_some() || self.has(HitKind::ORDER)
+    }
+
     pub(crate) fn remove(&mut self, kind: HitKind) {
         self.values.retain(|detail| detail.kind != kind);
     }
@@ -65,7 +70,17 @@ impl Details {
 
     /// Returns a copy with translated value ids.
     pub(crate) fn remapped(&self, remap: &mut dyn Remap) -> Self {
-        let values = self.values.iter().map(|detail| Detail {
+        self.remapped_if(remap, |_| true)
+    }
+
+    /// Like [`Self::remapped`], but keeps only the values of some kinds.
+    pub(crate) fn remapped_if(
+        &self,
+        remap: &mut dyn Remap,
+        is_kept: impl Fn(HitKind) -> bool,
+    ) -> Self {
+        let kept = self.values.iter().filter(|detail| is_kept(detail.kind));
+        let values = kept.map(|detail| Detail {
             kind: detail.kind,
             key: remap.text(HitKind::UNCOUNTED, detail.key),
             value: remap.text(detail.kind, detail.value),

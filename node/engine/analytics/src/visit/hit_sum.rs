@@ -62,6 +62,12 @@ impl HitKind {
         )
     }
 
+    /// Returns true for titles, search terms, items and Web Vitals. They make up most of a dictionary, and few queries read them.
+    pub(crate) fn is_description(self) -> bool {
+        matches!(self, Self::TITLE | Self::SEARCH_TERM | Self::ITEM)
+            || Self::WEB_VITALS.contains(&self)
+    }
+
     pub(crate) const fn property(slot: u8) -> Self {
         Self(4 + slot)
     }

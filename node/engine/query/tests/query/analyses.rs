@@ -47,6 +47,79 @@ fn requests() -> [(AnalysisKind, Value); 8] {
 }
 
 #[test]
+fn joined_days_answer_like_hours_without_reading_them() {
+    let mut site = shop(5, |_| {});
+    let described = json!({"title": "Cups", "search_term": "blue cup", "items": [{"name": "Cup"}]});
+    let mut hits = Vec::from(
+        ["/", "/cart"]
+            .map(|page| hit("2026-03-14T23:50:00Z", 9_000, page).with_extras(described.clone())),
+    );
+    let order = json!({"order_id": "A1", "items": [{"name": "Cup"}]});
+    hits.push(
+        hit("2026-03-15T00:10:00Z", 9_000, "/")
+            .named("signup")
+            .with_revenue("USD", 900_000_000)
+            .with_extras(order),
+    );
+    site.send(&hits);
+    site.checkpoint();
+    let mut analyses = Vec::from(requests());
+    analyses.extend(
+        [
+            (Changes, json!({"metric": "lcp_p75"})),
+            (
+                Funnel,
+                json!({"steps": [["is", "event:title", ["Cups"]], ["is", "item:name", ["Cup"]]]}),
+            ),
+        ]
+        .map(|(kind, mut body)| {
+            body["date_range"] = json!(SECOND_WEEK);
+            (kind, body)
+        }),
+    );
+    let reports = [
+        ("visitors", "visit:exit_page"),
+        ("total_revenue", "visit:country"),
+        ("time_on_page", "event:page"),
+        ("events", "event:props"),
+        ("lcp_p75", "visit:device"),
+        ("events", "event:title"),
+        ("events", "event:search_term"),
+        ("events", "item:name"),
+        ("net_revenue", "visit:source"),
+        ("item_revenue", "item:name"),
+    ];
+    let answers = |site: &TestSite, other_source: &str| {
+        // The filter matches everything, and keeps earlier results from being reused.
+        let filters = json!([["is_not", "visit:source", [other_source]]]);
+        let reports = reports.map(|(metric, by)| {
+            site.table(json!({"site_id": "example.com", "date_range": SECOND_WEEK, "metrics": [metric], "dimensions": [by], "filters": filters}))
+        });
+        (
+            reports,
+            Vec::from_iter(
+                analyses
+                    .iter()
+                    .map(|(kind, body)| site.analysis(*kind, body.clone())),
+            ),
+        )
+    };
+    site.reports.window_bytes = 1;
+    let expected = answers(&site, "a");
+    site.reports = engine(1 << 30);
+    for filter in ["a", "b"] {
+        assert_eq!(answers(&site, filter), expected);
+    }
+    site.take_hours_scanned();
+    let filters = json!([["is", "event:title", ["Cups"]]]);
+    let by_page = site.table(json!({"site_id": "example.com", "date_range": SECOND_WEEK, "metrics": ["events"], "dimensions": ["event:page"], "filters": filters}));
+    assert_eq!(
+        (&*by_page, site.take_hours_scanned()),
+        ("/: 1\n/cart: 1\n", 0)
+    );
+}
+
+#[test]
 fn the_length_of_windows_does_not_affect_results() {
     let mut site = shop(5, |_| {});
     let whole = requests().map(|(kind, body)| site.analysis(kind, body));

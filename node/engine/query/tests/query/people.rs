@@ -1,10 +1,12 @@
 //! Tests of users, and of new and returning visitors.
 
+use rand::{Rng as _, SeedableRng as _, seq::IndexedRandom as _};
+use rand_chacha::ChaCha8Rng;
 use ringtail_api_model::AnalysisKind;
 use ringtail_proto::subject_hash::key_of;
 use serde_json::{Value, json};
 
-use crate::site::{Hit, TestSite, hit, in_march};
+use crate::site::{Hit, TestSite, engine, hit, in_march};
 
 #[test]
 fn a_person_has_one_history_across_devices() {
@@ -286,5 +288,96 @@ fn a_merged_user_has_one_history_under_both_ids() {
             .at("2026-04-01T00:00:00Z")
             .analysis(AnalysisKind::Visits, json!({"user_id": user}));
         assert_eq!(list["visits"].as_array().unwrap().len(), 3, "{list}");
+    }
+}
+
+/// Returns a login, an alias, or one copy of an order, whose other copy links an anonymous device to its buyer.
+fn changing_link(random: &mut ChaCha8Rng) -> Hit {
+    let users = ["ada", "bo", "cy", "di"];
+    let (device, user) = (random.random_range(0..8), *users.choose(random).unwrap());
+    let event = hit("2026-03-02T10:00:00Z", device, "/")
+        .with_order_records()
+        .with_lasting_id();
+    let order = random.random_range(0..4);
+    let sale = event
+        .clone()
+        .later(order * 7_000)
+        .named("purchase")
+        .with_revenue("EUR", 5_000_000);
+    let event = event.later(random.random_range(0..40_000));
+    match random.random_range(0..20) {
+        0 => event
+            .named("identify")
+            .by_user(user)
+            .unverified()
+            .with_extras(json!({"former_user": key_of(users.choose(random).unwrap().as_bytes())})),
+        1..4 => sale.with_extras(json!({"order_id": order.to_string()})),
+        4..7 => sale
+            .without_browser()
+            .following_user()
+            .by_user(user)
+            .with_extras(json!({"order_id": order.to_string(), "trusted": true})),
+        7..10 => event.by_user(user).unverified(),
+        10..14 => event.by_user(user),
+        _ => event,
+    }
+}
+
+#[test]
+fn cached_links_with_their_changes_equal_links_that_are_read_again() {
+    for seed in 0..ringtail_testkit::scaled(80) {
+        let (mut random, mut site) = (ChaCha8Rng::seed_from_u64(seed.into()), TestSite::new("UTC"));
+        for step in 0..25 {
+            site.send(&[changing_link(&mut random)]);
+            if random.random_bool(0.6) {
+                site.checkpoint();
+            }
+            let reports = |site: &TestSite| {
+                [&["time:hour"][..], &["visit:number"]]
+                    .map(|by| site.table(in_march(&["users", "buyers", "visits"], by, json!([]))))
+            };
+            let with_cache = reports(&site);
+            let cached = std::mem::replace(&mut site.reports, engine(1 << 30));
+            assert_eq!(with_cache, reports(&site), "seed {seed}, step {step}");
+            site.reports = cached;
+        }
+    }
+}
+
+#[test]
+fn a_login_does_not_make_a_report_read_all_users_again() {
+    let login = |device, user| {
+        hit("2026-03-02T10:00:00Z", device, "/")
+            .with_order_records()
+            .with_lasting_id()
+            .by_user(user)
+    };
+    let mut site = TestSite::new("UTC");
+    for (device, user, expected) in [
+        (1, "ada", (": 1\n", 1)),
+        (2, "ada", (": 1\n", 0)),
+        (3, "bo", (": 2\n", 0)),
+    ] {
+        site.send(&[login(device, user)]);
+        site.checkpoint();
+        let users = site.table(in_march(&["users"], &[], json!([])));
+        assert_eq!((&*users, site.take_users_scanned()), expected);
+    }
+}
+
+#[test]
+fn users_stay_right_when_their_changes_exceed_the_list() {
+    let mut site = TestSite::new("UTC");
+    for round in 1..=3 {
+        let logins = (0..900).map(|device| {
+            hit("2026-03-02T10:00:00Z", round * 900 + device, "/")
+                .with_order_records()
+                .with_lasting_id()
+                .by_user(["ada", "bo", "cy"][device as usize % 3])
+        });
+        site.send(&Vec::from_iter(logins));
+        site.checkpoint();
+        let users = site.table(in_march(&["users"], &[], json!([])));
+        assert_eq!(users, ": 3\n", "round {round}");
     }
 }

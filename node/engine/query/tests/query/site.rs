@@ -519,6 +519,11 @@ impl TestSite {
         self.rows.hours_scanned.swap(0, Ordering::Relaxed)
     }
 
+    /// Like [`Self::take_hours_scanned`], for the rows of users.
+    pub(crate) fn take_users_scanned(&self) -> usize {
+        self.rows.users_scanned.swap(0, Ordering::Relaxed)
+    }
+
     pub(crate) fn at(&mut self, now: &str) -> &mut Self {
         self.now = millis(now);
         self
@@ -670,6 +675,7 @@ struct MemoryRows {
     rows: BTreeMap<SiteRow, Bytes>,
     hours_read: AtomicUsize,
     hours_scanned: AtomicUsize,
+    users_scanned: AtomicUsize,
 }
 
 impl MemoryRows {
@@ -700,6 +706,8 @@ impl RowReader for MemoryRows {
         RowReader::range(&self.rows, from, to, &mut |row, bytes| {
             self.hours_scanned
                 .fetch_add(matches!(row, SiteRow::Rows(_)).into(), Ordering::Relaxed);
+            self.users_scanned
+                .fetch_add(matches!(row, SiteRow::Person(_)).into(), Ordering::Relaxed);
             visit(row, bytes)
         })
     }

@@ -15,7 +15,7 @@ use super::window::Window;
 use crate::{
     Filter, People, RevenueConverter, ScanError, ScanSource, UserLinks,
     site_visits::SiteVisits,
-    windows::{BlockForm, Windows},
+    windows::{BlockForm, WindowPlan, Windows},
 };
 
 /// The data that an analysis reads.
@@ -104,7 +104,13 @@ impl<'a> Analyzer<'a> {
         ranges: &[Range<i64>],
         each: impl Fn(&mut Window<'_>) -> Result<T, ScanError> + Sync,
     ) -> Result<Vec<T>, ScanError> {
-        self.read_as(BlockForm::Hours, ranges, each)
+        self.read_as(
+            BlockForm::Visits {
+                with_descriptions: false,
+            },
+            ranges,
+            each,
+        )
     }
 
     /// Like [`Self::read_ranges`], for one form of the stored visits.
@@ -126,14 +132,30 @@ impl<'a> Analyzer<'a> {
                 .map(|range| range.start.max(scan.view.visits_from_ms())..range.end),
         );
         let windows = Windows::new(scan, &ranges, form);
+        // Returns the result for a window, or `None` if its blocks lack values that `each` has asked for.
+        let read = |plan| {
+            let visits = SiteVisits::load(scan, plan, people.as_ref(), converter.as_ref())?;
+            let mut window = Window::new(self, &visits);
+            let result = each(&mut window)?;
+            if window.needs_descriptions() {
+                windows.require_descriptions();
+            }
+            Ok::<_, ScanError>((!window.is_incomplete()).then_some(result))
+        };
         let results = scan.on_threads(|| {
             let mut results = Vec::new();
             windows.for_each(|plan| {
-                let (number, visits) = (
+                let (number, form) = (
                     plan.number,
-                    SiteVisits::load(scan, plan, people.as_ref(), converter.as_ref())?,
+                    BlockForm::Visits {
+                        with_descriptions: true,
+                    },
                 );
-                results.push((number, each(&mut Window::new(self, &visits))?));
+                let result = match read(plan.clone())? {
+                    None => read(WindowPlan { form, ..plan })?,
+                    result => result,
+                };
+                results.extend(result.map(|result| (number, result)));
                 self.check()
             })?;
             Ok(results)

@@ -106,7 +106,7 @@ impl Analyzer<'_> {
         view.for_each_user(rows, &mut |user, own_links| {
             for link in own_links {
                 if link.last_ms >= before_ms {
-                    record_activity(&mut active, links.merged.current(user), link.last_ms);
+                    record_activity(&mut active, links.merged().current(user), link.last_ms);
                 }
                 if link.last_ms < before_ms
                     || link.first_ms < before_ms && links.is_shared(link.visitor)

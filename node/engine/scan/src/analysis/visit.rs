@@ -221,11 +221,13 @@ impl<'v, 'w> Visit<'v, 'w> {
             tied.sort_by_cached_key(|event| {
                 let texts = [EventColumn::Name, EventColumn::Page, EventColumn::Hostname]
                     .map(|column| self.text(event, column));
+                // The kinds that a block can omit come last, so that they only order events that are otherwise equal.
                 let extras = [
+                    HitKind::ORDER,
+                    HitKind::CAMPAIGN,
                     HitKind::ITEM,
                     HitKind::SEARCH_TERM,
                     HitKind::TITLE,
-                    HitKind::ORDER,
                 ];
                 let extras = extras.map(|kind| self.extras(event, kind).collect::<Vec<_>>());
                 (

@@ -187,7 +187,7 @@ impl Analyzer<'_> {
             .zip(self.source.people.as_ref())
             .map(|(key, people)| {
                 let links = &people.links;
-                links.users_of(key).chain([links.merged.current(key)])
+                links.users_of(key).chain([links.merged().current(key)])
             });
         let people: Vec<u64> = users.into_iter().flatten().chain(person).collect();
         let contributes =
@@ -245,6 +245,7 @@ fn describe_visits(
     page: &[VisitKey],
 ) -> Result<Vec<DescribedVisit>, ScanError> {
     window.require_fields(&query.fields);
+    window.require_descriptions();
     let (mut scope, mut orders) = (EventMatcher::for_scope(window), OrderReader::new(window));
     let (mut described, mut events) = (Vec::new(), Vec::new());
     window.for_each_visit(|visit| {

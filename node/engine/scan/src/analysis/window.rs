@@ -51,7 +51,22 @@ impl<'a> Window<'a> {
         self.needs.group_by.extend_from_slice(fields);
     }
 
-    /// Requires the properties, the revenue and the extras of events, which one column holds.
+    /// Requires the titles, search terms, items and Web Vitals of events.
+    pub(super) fn require_descriptions(&mut self) {
+        // A block has all of them or none, so one field stands for all.
+        self.require_fields(&[Field::Title]);
+    }
+
+    pub(super) fn needs_descriptions(&self) -> bool {
+        self.needs.needs_descriptions()
+    }
+
+    /// Returns whether the blocks lack required values. The window then yields no visits, and must be loaded again.
+    pub(super) fn is_incomplete(&self) -> bool {
+        self.visits.lacks_descriptions && self.needs_descriptions()
+    }
+
+    /// Requires the properties, the revenue and the other extras of events, which one column holds.
     pub(super) fn require_details(&mut self) {
         self.require_fields(&[Field::Revenue]);
     }
@@ -84,6 +99,9 @@ impl<'a> Window<'a> {
         &mut self,
         mut each: impl FnMut(&Visit<'_, 'a>) -> Result<(), ScanError>,
     ) -> Result<(), ScanError> {
+        if self.is_incomplete() {
+            return Ok(());
+        }
         let mut columns = self.needs.columns(&self.visits.range);
         columns.add_times();
         let needs = |predicate: fn(&Field) -> bool| self.needs.group_by.iter().any(predicate);

@@ -52,7 +52,16 @@ impl ScanFold<'_> {
         segments: &[SegmentRef<'_>],
         shared: Option<&GroupList>,
     ) {
-        let Some(mut scratch) = self.engagement.take() else {
+        let has_samples = segments.iter().any(|it| {
+            let columns =
+                [EventColumn::Engaged, EventColumn::Scroll].map(|column| it.block.column(column));
+            columns.into_iter().flatten().any(|column| {
+                column
+                    .numbers(it.segment.positions())
+                    .any(|number| number > 0)
+            })
+        });
+        let Some(mut scratch) = self.engagement.take_if(|_| has_samples) else {
             return;
         };
         self.collect_engagement(visit, segments, shared, &mut scratch);

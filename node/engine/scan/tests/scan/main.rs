@@ -3,6 +3,7 @@
 #![allow(missing_docs, unreachable_pub)]
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+mod joined_days;
 mod queries;
 mod range_versions;
 mod sources;

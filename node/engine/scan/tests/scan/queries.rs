@@ -34,7 +34,7 @@ fn plan() -> Field {
     Field::Property(Text::from_static("plan"))
 }
 
-/// Runs a query twice, and asserts that the results are equal. With one thread, the second run joins the hours. With several,
+/// Runs a query twice, and asserts that the results are equal. With one thread, the second run joins the days. With several,
 /// each hour is a window.
 pub fn run_query(site: &TestSite, query: &ScanQuery, threads: usize) -> ScanResult {
     let (view, cache) = (site.state().view(), cache());

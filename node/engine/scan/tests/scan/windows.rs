@@ -1,7 +1,7 @@
 //! Tests that neither windows, nor excerpts, nor passes change the result of a scan.
 
 use ringtail_analytics::Dimension;
-use ringtail_proto::UnixMillis;
+use ringtail_proto::{UnixMillis, stored::SiteSettings};
 use ringtail_scan::{Field, Filter, Matcher, Measure, Scan, ScanCache, ScanQuery};
 
 use crate::{
@@ -10,8 +10,12 @@ use crate::{
     support::{HOUR, Hit, MINUTE, MONDAY, TestSite, settings, view},
 };
 
-fn stored(timeout_minutes: u32, mut hits: Vec<Hit>) -> TestSite {
-    let mut site = TestSite::with_settings(settings(timeout_minutes));
+pub fn stored(timeout_minutes: u32, hits: Vec<Hit>) -> TestSite {
+    stored_with(settings(timeout_minutes), hits)
+}
+
+pub fn stored_with(settings: SiteSettings, mut hits: Vec<Hit>) -> TestSite {
+    let mut site = TestSite::with_settings(settings);
     hits.push(view(0, MONDAY + 400 * HOUR, "/"));
     hits.sort_by_key(|hit| hit.time);
     for hits in hits.chunk_by(|one, other| one.time / HOUR == other.time / HOUR) {
@@ -21,7 +25,7 @@ fn stored(timeout_minutes: u32, mut hits: Vec<Hit>) -> TestSite {
     site
 }
 
-fn query(filter: Filter, by: &[Dimension], hours: [i64; 2], measure: Measure) -> ScanQuery {
+pub fn query(filter: Filter, by: &[Dimension], hours: [i64; 2], measure: Measure) -> ScanQuery {
     let [start, end] = hours.map(|hour| UnixMillis(MONDAY + hour * HOUR));
     ScanQuery {
         filter,
@@ -33,7 +37,7 @@ fn query(filter: Filter, by: &[Dimension], hours: [i64; 2], measure: Measure) ->
 }
 
 /// Returns visits of many lengths with a sale as every seventh event. The longest takes four days.
-fn long_visits(gap_minutes: i64) -> Vec<Hit> {
+pub fn long_visits(gap_minutes: i64) -> Vec<Hit> {
     let runs = (1..)
         .zip([1, 2, 3, 5, 26, 50, 96])
         .flat_map(|(visitor, hours)| {

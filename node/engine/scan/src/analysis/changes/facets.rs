@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use hashbrown::HashMap;
 use ringtail_analytics::Dimension::{
     self, Browser, BrowserVersion, Channel, Country, Device, EntryPage, Os, Source, UtmCampaign,
 };
@@ -52,6 +53,8 @@ pub(super) type Profile = (usize, Vec<Option<Text>>);
 pub(super) struct Segment {
     pub(super) values: Vec<(Dimension, Text)>,
     pub(super) preference: f64,
+    /// The position among all segments.
+    pub(super) index: usize,
     /// The index into [`FACETS`].
     pub(super) facet: usize,
     /// The labels of the profiles that have the values.
@@ -88,65 +91,112 @@ pub(super) fn segments(profiles: &[Profile]) -> Vec<Segment> {
                 members.entry(values).or_default().push(*label);
             }
         }
-        segments.extend(members.into_iter().map(|(values, labels)| Segment {
-            values: dimensions.iter().copied().zip(values).collect(),
-            preference,
-            facet,
-            labels,
-        }));
+        segments.extend(members.into_iter().zip(segments.len()..).map(
+            |((values, labels), index)| Segment {
+                index,
+                values: dimensions.iter().copied().zip(values).collect(),
+                preference,
+                facet,
+                labels,
+            },
+        ));
     }
     segments
 }
 
-/// Finds one profile of a window's visits.
-pub(super) struct ProfileLabeler {
+/// Finds the profiles of a window's visits.
+pub(super) struct VisitLabeler {
+    profiles: [ProfileLabeler; PROFILE_COUNT],
+    /// The label of the last profile, keyed by those of the first three, which contain its values.
+    combined: HashMap<[u32; 3], u32>,
+}
+
+impl VisitLabeler {
+    pub(super) fn new(window: &mut Window<'_>) -> Self {
+        Self {
+            profiles: std::array::from_fn(|index| ProfileLabeler::new(window, index)),
+            combined: HashMap::new(),
+        }
+    }
+
+    /// Returns the label of each profile.
+    #[inline]
+    pub(super) fn labels(
+        &mut self,
+        visit: &Visit<'_, '_>,
+        labels: &Labels<'_, Profile>,
+    ) -> [u32; PROFILE_COUNT] {
+        let [stored @ .., last] = &mut self.profiles;
+        let [source, client, country, page] = stored
+            .each_mut()
+            .map(|profile| profile.stored_label(visit, labels));
+        let combined = self
+            .combined
+            .entry([source, client, country])
+            .or_insert_with(|| last.finder.label(visit, labels));
+        [source, client, country, page, *combined]
+    }
+}
+
+/// Finds one profile, with a cache by dictionary entry.
+struct ProfileLabeler {
+    first_field: Field,
+    cache: ValueCache<u32>,
+    finder: ProfileFinder,
+}
+
+/// Finds one profile from the texts of its values.
+struct ProfileFinder {
     index: usize,
-    fields: Vec<Field>,
     groups: Groups,
     goals: GoalMatcher,
     known: Vec<u32>,
-    cache: ValueCache<u32>,
 }
 
 impl ProfileLabeler {
-    /// Creates a labeler for each profile.
-    pub(super) fn all(window: &mut Window<'_>) -> [Self; PROFILE_COUNT] {
-        std::array::from_fn(|index| {
-            let dimensions = PROFILES.get(index).copied().unwrap_or_default();
-            let fields: Vec<_> = dimensions.iter().copied().map(Field::Dimension).collect();
-            window.require_fields(&fields);
-            let goals = window.goal_matcher();
-            let groups = Groups::new(&fields, &Filter::everything(), &goals);
-            Self {
+    fn new(window: &mut Window<'_>, index: usize) -> Self {
+        let dimensions = PROFILES.get(index).copied().unwrap_or_default();
+        let fields: Vec<_> = dimensions.iter().copied().map(Field::Dimension).collect();
+        window.require_fields(&fields);
+        let goals = window.goal_matcher();
+        let groups = Groups::new(&fields, &Filter::everything(), &goals);
+        Self {
+            first_field: fields
+                .into_iter()
+                .next()
+                .expect("every profile has a dimension"),
+            cache: ValueCache::default(),
+            finder: ProfileFinder {
                 index,
-                fields,
                 groups,
                 goals,
                 known: Vec::new(),
-                cache: ValueCache::default(),
-            }
-        })
+            },
+        }
     }
 
+    /// Returns the label of a profile that is stored in one dictionary entry.
     #[inline]
-    pub(super) fn label(&mut self, visit: &Visit<'_, '_>, labels: &Labels<'_, Profile>) -> u32 {
+    fn stored_label(&mut self, visit: &Visit<'_, '_>, labels: &Labels<'_, Profile>) -> u32 {
+        let entry = self.first_field.value_ref(
+            &visit.attributes,
+            &EventRef::placeholder(None),
+            visit.blocks(),
+        );
+        self.cache
+            .get_or_insert_with(entry, || self.finder.label(visit, labels))
+    }
+}
+
+impl ProfileFinder {
+    fn label(&mut self, visit: &Visit<'_, '_>, labels: &Labels<'_, Profile>) -> u32 {
         let event = EventRef::placeholder(None);
-        let field = self.fields.first().expect("every profile has a dimension");
-        let mut find = || {
-            let groups =
-                self.groups
-                    .for_event(&visit.attributes, &event, &mut self.goals, visit.blocks());
-            let group = groups.first().copied().unwrap_or_default();
-            labels.translate(&mut self.known, group, || {
-                (self.index, self.groups.values(group))
-            })
-        };
-        if self.index == PROFILE_COUNT - 1 {
-            return find();
-        }
-        self.cache.get_or_insert_with(
-            field.value_ref(&visit.attributes, &event, visit.blocks()),
-            find,
-        )
+        let groups =
+            self.groups
+                .for_event(&visit.attributes, &event, &mut self.goals, visit.blocks());
+        let group = groups.first().copied().unwrap_or_default();
+        labels.translate(&mut self.known, group, || {
+            (self.index, self.groups.values(group))
+        })
     }
 }

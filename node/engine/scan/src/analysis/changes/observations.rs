@@ -13,7 +13,7 @@ use super::{
         metric::{Contribution, MetricPeriod, MetricReader, MetricShape},
     },
     ChangeQuery, PeriodFigures,
-    facets::{PROFILE_COUNT, Profile, ProfileLabeler, Segment, segments},
+    facets::{PROFILE_COUNT, Profile, Segment, VisitLabeler, segments},
 };
 use crate::ScanError;
 
@@ -180,7 +180,7 @@ fn read_period(
     analyzer.read_contributing(period, |window| {
         let mut reader = MetricReader::new(window, &totals, &query.metric, period);
         let mut population = population.as_ref().map(|query| window.fold(query));
-        let mut profiles = ProfileLabeler::all(window);
+        let mut profiles = VisitLabeler::new(window);
         let mut kept = WindowRecords::new();
         window.for_each_visit(|visit| {
             let is_in_population = reader.read(visit)?
@@ -189,9 +189,7 @@ fn read_period(
                     .is_some_and(|fold| fold.count_alone(visit.segments).visitors > 0);
             if is_in_population || !reader.contributions.is_empty() {
                 let record = ObservedVisit {
-                    labels: profiles
-                        .each_mut()
-                        .map(|profile| profile.label(visit, labels)),
+                    labels: profiles.labels(visit, labels),
                     is_in_population,
                     contributions: SmallVec::from_slice(&reader.contributions),
                 };

@@ -1,5 +1,7 @@
 //! The greedy search for the causes of a change.
 
+use std::sync::Arc;
+
 use ringtail_analytics::Dimension;
 
 use super::{
@@ -55,13 +57,12 @@ pub(super) struct Outcome<'a> {
 }
 
 /// The weighted sums of one period.
-#[derive(Clone)]
 pub(super) struct PeriodSums {
     /// The weight of all visits, which turns a sum of periods into their mean.
     weight: Weight,
     /// The further weight of the visits with each label.
     weights: Vec<Weight>,
-    by_label: Vec<Moments>,
+    by_segment: Vec<Moments>,
     total: Moments,
 }
 
@@ -84,10 +85,15 @@ impl<'a> Search<'a> {
         observations: &'a Observations,
     ) -> Result<Self, ScanError> {
         let history = analyzer.map(&observations.history, |visits| {
-            PeriodSums::new(1, observations.label_count).summed(analyzer, visits)
+            PeriodSums::new(1, observations.label_count)
+                .summed(analyzer, visits, &observations.segments)
+                .map(Arc::new)
         })?;
         let comparisons = query.history.pairs.iter().filter_map(|[before, after]| {
-            Some([history.get(*before)?.clone(), history.get(*after)?.clone()])
+            Some([
+                Arc::clone(history.get(*before)?),
+                Arc::clone(history.get(*after)?),
+            ])
         });
         let mut search = Self {
             analyzer,
@@ -214,7 +220,7 @@ impl<'a> Search<'a> {
         let [all_before, all_after] = self.totals();
         let [before, after] = self.periods.each_ref().map(|period| period.of(segment));
         let (rest_before, rest_after) = (all_before - before, all_after - after);
-        let [own, rest] = samples(&self.periods, segment, quantity);
+        let [own, rest] = samples(self.periods.each_ref(), segment, quantity);
         // If a segment differs from the rest, the rest also differs from it. The cause is the one that moved more.
         let movement = |pair| {
             (growth(pair) / if is_volume { self.length_ratio } else { 1.0 })
@@ -316,7 +322,7 @@ impl<'a> Search<'a> {
             .zip(&self.observations.periods)
             .collect();
         let sums = self.analyzer.map(&periods, |(period, visits)| {
-            PeriodSums::clone(period).summed(self.analyzer, visits)
+            period.summed(self.analyzer, visits, &self.observations.segments)
         })?;
         for (period, sums) in self.periods.iter_mut().zip(sums) {
             *period = sums;
@@ -334,18 +340,19 @@ impl PeriodSums {
                 rate: 1.0,
             },
             weights: vec![Weight::ONE; labels],
-            by_label: Vec::new(),
+            by_segment: Vec::new(),
             total: Moments::default(),
         }
     }
 
     /// Returns the sums of some visits under the same weights.
     fn summed(
-        mut self,
+        &self,
         analyzer: &Analyzer<'_>,
         parts: &[Vec<Observation>],
+        segments: &[Segment],
     ) -> Result<Self, ScanError> {
-        (self.by_label, self.total) = (
+        let (mut by_label, mut total) = (
             vec![Moments::default(); self.weights.len()],
             Moments::default(),
         );
@@ -359,36 +366,45 @@ impl PeriodSums {
                         .filter_map(|label| self.weights.get(*label as usize));
                     let moments =
                         moments.weighted(weights.copied().fold(self.weight, Weight::times));
-                    self.total = self.total + moments;
+                    total = total + moments;
                     for label in visit.labels {
-                        if let Some(sum) = self.by_label.get_mut(label as usize) {
+                        if let Some(sum) = by_label.get_mut(label as usize) {
                             *sum = *sum + moments;
                         }
                     }
                 }
             }
         }
-        Ok(self)
+        let by_segment = segments.iter().map(|segment| {
+            let labels = segment
+                .labels
+                .iter()
+                .filter_map(|label| by_label.get(*label));
+            labels.fold(Moments::default(), |sum, moments| sum + *moments)
+        });
+        Ok(Self {
+            weight: self.weight,
+            weights: self.weights.clone(),
+            by_segment: by_segment.collect(),
+            total,
+        })
     }
 
     fn of(&self, segment: &Segment) -> Moments {
-        let labels = segment
-            .labels
-            .iter()
-            .filter_map(|label| self.by_label.get(*label));
-        labels.fold(Moments::default(), |sum, moments| sum + *moments)
+        self.by_segment
+            .get(segment.index)
+            .copied()
+            .unwrap_or_default()
     }
 }
 
 /// Returns a quantity in two periods, for a segment and for all other visits.
 pub(super) fn samples(
-    periods: &[PeriodSums; 2],
+    periods: [&PeriodSums; 2],
     segment: &Segment,
     quantity: Quantity,
 ) -> [[Sample; 2]; 2] {
-    let sums = periods
-        .each_ref()
-        .map(|period| (period.of(segment), period.total));
+    let sums = periods.map(|period| (period.of(segment), period.total));
     [
         sums.map(|(own, all)| own.sample(quantity, &all)),
         sums.map(|(own, all)| (all - own).rest_sample(quantity, &all)),

@@ -1,6 +1,8 @@
 //! The ordinary variation of segments, from earlier comparisons. A source can differ by a fifth from one week to the next
 //! however many visitors it has, so sampling error alone would find a cause in every week of a large site.
 
+use std::sync::Arc;
+
 use super::{
     facets::{FACETS, Segment},
     search::{PeriodSums, samples},
@@ -16,7 +18,7 @@ const MARGIN: f64 = 1.2;
 
 /// Estimates the variance that sampling does not explain.
 pub(super) struct Variation {
-    comparisons: Vec<[PeriodSums; 2]>,
+    comparisons: Vec<[Arc<PeriodSums>; 2]>,
     /// For each facet, the estimate for each quantity from all its segments.
     by_facet: [[WeightedMean; 3]; FACETS.len()],
 }
@@ -34,7 +36,7 @@ impl WeightedMean {
 }
 
 impl Variation {
-    pub(super) fn new(comparisons: Vec<[PeriodSums; 2]>, segments: &[Segment]) -> Self {
+    pub(super) fn new(comparisons: Vec<[Arc<PeriodSums>; 2]>, segments: &[Segment]) -> Self {
         let mut by_facet = [[WeightedMean::default(); 3]; FACETS.len()];
         for segment in segments {
             let means = by_facet.get_mut(segment.facet).into_iter().flatten();
@@ -51,7 +53,7 @@ impl Variation {
         }
     }
 
-    pub(super) fn comparisons(&self) -> &[[PeriodSums; 2]] {
+    pub(super) fn comparisons(&self) -> &[[Arc<PeriodSums>; 2]] {
         &self.comparisons
     }
 
@@ -70,13 +72,17 @@ impl Variation {
 }
 
 fn excess_variance(
-    comparisons: &[[PeriodSums; 2]],
+    comparisons: &[[Arc<PeriodSums>; 2]],
     segment: &Segment,
     quantity: Quantity,
 ) -> WeightedMean {
     let mut mean = WeightedMean::default();
     for periods in comparisons {
-        let (excess, sampling_variance) = log_excess(samples(periods, segment, quantity));
+        let (excess, sampling_variance) = log_excess(samples(
+            periods.each_ref().map(Arc::as_ref),
+            segment,
+            quantity,
+        ));
         let expected = sampling_variance + TYPICAL_VARIANCE;
         if excess.is_finite() {
             mean.sum += (excess.powi(2).min(OUTLIER_FACTOR * expected) - sampling_variance)
