@@ -125,7 +125,8 @@ fn after_the_first_question_about_people_the_others_read_only_their_period() {
     site.send(&[hit("2026-04-03T01:00:00Z", 1, "/").by_user("kim")]);
     assert!(site.take_hours_scanned() > 300);
     assert_eq!(ask(&site, 20), "3: 1 1\n");
-    assert!(site.take_hours_scanned() <= 3);
+    // The first question has left the joined days of this period in the cache.
+    assert_eq!(site.take_hours_scanned(), 0);
     // The visitor of 20 March turns out to be a user with three visits on another device.
     site.send(&[hit("2026-04-03T02:00:00Z", 92, "/").by_user("kim")]);
     assert_eq!(ask(&site, 20), "6: 1 1\n");
