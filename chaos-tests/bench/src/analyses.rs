@@ -1,13 +1,14 @@
 //! Analyses of a shop with ten million events in 30 days. The funnel is compared with DuckDB and ClickHouse, and another
 //! site's dashboard is measured while analyses run.
 //!
-//! `RINGTAIL_BENCH_EVENTS` sets the number of events. `RINGTAIL_BENCH_FOLDER` names a folder that keeps the loaded data
-//! for later runs and for profiling.
-
-mod events;
+//! `RINGTAIL_BENCH_EVENTS` sets the approximate number of events. `RINGTAIL_BENCH_FOLDER` names a folder that keeps the
+//! loaded data for later runs on the same day and for profiling.
 
 use std::{
-    env, fs,
+    collections::HashMap,
+    env,
+    fs::{self, File},
+    io::{BufWriter, Write as _},
     path::{self, Path},
     time::Instant,
 };
@@ -18,12 +19,15 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 
 use super::{
-    Figure, FigureGoal, dashboard_query::SHOP, fixture::NodeFixture, import::import,
-    neighbour::NeighbourProbe, shop_log,
+    Figure, FigureGoal,
+    dashboard_query::SHOP,
+    fixture::NodeFixture,
+    neighbour::NeighbourProbe,
+    shop_history::{LOADING, ShopHistory, configured_events, date, finish_loading, is_counted},
 };
-use events::DOMAIN;
 
-const DEFAULT_EVENTS: u64 = 10_000_000;
+const DOMAIN: &str = "store.example";
+const DAYS: i64 = 30;
 const WITHIN_SECONDS: u64 = 86_400;
 /// The number of timed runs after the first.
 const RUNS: usize = 7;
@@ -39,22 +43,22 @@ struct TimedAnalysis {
 
 /// Runs the benchmark.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let events = env::var("RINGTAIL_BENCH_EVENTS").map_or(Ok(DEFAULT_EVENTS), |text| text.parse());
-    let events = events.context("RINGTAIL_BENCH_EVENTS is not a number")?;
+    let events = configured_events()?;
     let temporary = tempfile::tempdir_in(".")?;
     let folder = env::var_os("RINGTAIL_BENCH_FOLDER");
-    let folder = &path::absolute(folder.as_ref().map_or(temporary.path(), Path::new))?;
+    let folder = path::absolute(folder.as_ref().map_or(temporary.path(), Path::new))?;
+    let folder = &folder.join(format!("{}-{events}", date(0)));
     if !folder.join("data").exists() {
         load(folder, events).await?;
     }
+    ensure!(
+        folder.join("events.csv").exists(),
+        "an earlier run was interrupted; delete {}",
+        folder.display()
+    );
     // A new process has empty caches.
     let fixture = NodeFixture::start_in(&folder.join("data"), &[]).await?;
     let counted = fixture.count(DOMAIN, "events").await?;
-    ensure!(
-        counted == events,
-        "{} has {counted} events instead of {events}",
-        folder.display()
-    );
 
     let analyses = analyses();
     let [funnel, others @ ..] = &analyses;
@@ -62,7 +66,7 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let mut figures = vec![
         figure
             .goal(FigureGoal::AtMost(0.5))
-            .detail("events", events),
+            .detail("events", counted),
     ];
     let response = funnel.send(&fixture).await?;
     for (engine, name) in [
@@ -114,7 +118,7 @@ fn analyses() -> [TimedAnalysis; 6] {
     let changes = |figure, metric: &str| TimedAnalysis {
         figure,
         route: "changes",
-        options: json!({"metric": metric, "date_range": events::SECOND_HALF}),
+        options: json!({"metric": metric, "date_range": [date(DAYS / 2), date(1)]}),
         count: "/total/value/before",
     };
     [
@@ -149,7 +153,7 @@ fn analyses() -> [TimedAnalysis; 6] {
 
 impl TimedAnalysis {
     async fn send(&self, fixture: &NodeFixture) -> anyhow::Result<Value> {
-        let scope = json!({"site_id": DOMAIN, "date_range": events::PERIOD});
+        let scope = json!({"site_id": DOMAIN, "date_range": [date(DAYS), date(1)]});
         let fields = [&scope, &self.options]
             .into_iter()
             .filter_map(Value::as_object);
@@ -178,22 +182,37 @@ impl TimedAnalysis {
 }
 
 /// Imports both sites into `folder/data`, and writes the shop's events to `folder/events.csv` for the other engines.
-async fn load(folder: &Path, events: u64) -> anyhow::Result<()> {
+async fn load(folder: &Path, events: usize) -> anyhow::Result<()> {
     fs::create_dir_all(folder)?;
-    let fixture = NodeFixture::start_in(&folder.join("data"), &[]).await?;
+    let fixture = NodeFixture::start_in(&folder.join("data"), LOADING).await?;
     fixture
         .add_sites(&[DOMAIN, SHOP].map(str::to_owned))
         .await?;
-    let [lines, log] = ["events.jsonl", "access.log"].map(|name| fixture.folder.path().join(name));
-    events::write(&lines, &folder.join("events.csv"), events)?;
-    let lines = lines.to_str().context("the path is not UTF-8")?;
-    let command = ["import", "events", "--site", DOMAIN, lines];
-    fixture.node.command_json(&command).await?;
-    shop_log::write(&log)?;
-    import(&fixture, SHOP, &log).await?;
-    // Archiving would otherwise run during the measurements.
-    fixture.node.command_json(&["archive", "seal"]).await?;
-    fixture.shut_down().await
+    let history = ShopHistory::new(events, 1..=DAYS);
+    history.import(&fixture, DOMAIN).await?;
+    ShopHistory::small().import(&fixture, SHOP).await?;
+    finish_loading(fixture).await?.shut_down().await?;
+    write_table(&history, &folder.join("events.csv"))
+}
+
+/// Writes the person, time, name and page of each event as CSV. A user's first device identifies the person.
+fn write_table(history: &ShopHistory, path: &Path) -> anyhow::Result<()> {
+    // The links need their own pass, because a login also applies to the earlier events of its device.
+    let (mut first_devices, mut people) = (HashMap::<String, u64>::new(), HashMap::new());
+    for (_, event) in history.events() {
+        if let Some(user) = &event.user_id {
+            let person = first_devices
+                .entry(user.to_string())
+                .or_insert(event.visitor.0);
+            people.insert(event.visitor.0, *person);
+        }
+    }
+    let mut table = BufWriter::new(File::create(path)?);
+    for (time_ms, event) in history.events().filter(|(_, event)| is_counted(event)) {
+        let person = people.get(&event.visitor.0).unwrap_or(&event.visitor.0);
+        writeln!(table, "{person},{time_ms},{},{}", event.name, event.page)?;
+    }
+    Ok(table.flush()?)
 }
 
 /// Returns an engine's median time for the funnel. Fails unless its counts equal those of the node's `response`.

@@ -1,4 +1,4 @@
-//! Latency of all queries of the dashboard's first page, for sites with 30 days of history under ingest load. It is
+//! Latency of all queries of the dashboard's first page, for shops with 30 days of history under ingest load. It is
 //! measured without a filter, with an uncached filter, and while another site runs large queries.
 
 use std::{
@@ -14,14 +14,14 @@ use serde_json::{Value, json};
 use super::{
     Figure, FigureGoal,
     fixture::NodeFixture,
-    import::import,
     load::{BatchGenerator, Zipf, send_open},
     neighbour::{NeighbourProbe, StopSignal},
-    probe, shop_log,
+    probe,
+    shop_history::{self, LOADING, ShopHistory, finish_loading},
 };
-use ringtail_harness::sample_log::{self, SAMPLE_DAYS};
 
-const DOMAIN: &str = "semicomplete.com";
+/// The site that receives the largest share of the ingest load.
+const DOMAIN: &str = "busy.example";
 /// A site with 100,000 visits in the 30 days.
 pub(super) const SHOP: &str = "shop.example";
 /// A site with the same visits that runs queries over hundreds of thousands of rows.
@@ -30,36 +30,27 @@ const SITES: usize = 100;
 const BATCH: usize = 100;
 /// The interval between batches at 20,000 events per second.
 const PAUSE: Duration = Duration::from_millis(5);
-const BATCHES: usize = 48_000;
+/// The number of batches that are prepared at a time.
+const BATCHES: usize = 1_000;
 const ROUNDS: u64 = 500;
 const REPEATED_PAGES: u64 = 50;
 
 /// Runs the benchmark.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let fixture = NodeFixture::start().await?;
+    let fixture = NodeFixture::start_with(LOADING).await?;
     // The first sites get the most events. Even the shop gets more than its visits would produce.
     let others = (2..SITES).map(|site| format!("site-{site}.example"));
     let domains = iter::once(DOMAIN.to_owned()).chain(others);
     let domains: Vec<String> = domains.chain([SHOP, GREEDY].map(str::to_owned)).collect();
     fixture.add_sites(&domains).await?;
-    let log = fixture.folder.path().join("access.log");
-    // 32 days: one more repeat than 30 days need.
-    sample_log::write_repeats(&log, 32 / SAMPLE_DAYS.unsigned_abs())?;
-    import(&fixture, DOMAIN, &log).await?;
-    shop_log::write(&log)?;
-    import(&fixture, SHOP, &log).await?;
-    import(&fixture, GREEDY, &log).await?;
+    let history = ShopHistory::small();
+    for domain in [DOMAIN, SHOP, GREEDY] {
+        history.import(&fixture, domain).await?;
+    }
+    let fixture = finish_loading(fixture).await?;
     let again = repeat_time_ratio(&fixture).await?;
-    let (mut zipf, mut batches) = (Zipf::new(SITES, 1), BatchGenerator::new(1));
-    let prepared = (0..BATCHES)
-        .filter_map(|_| {
-            domains
-                .get(zipf.next())
-                .map(|domain| batches.next(domain, BATCH))
-        })
-        .collect();
     let (grpc, token) = (fixture.node.grpc.clone(), fixture.token.clone());
-    let load = tokio::spawn(async move { send_open(&grpc, &token, prepared, PAUSE).await });
+    let load = tokio::spawn(ingest(grpc, token, domains));
     let mut latency = probe::microseconds();
     for _ in 0..ROUNDS {
         probe::record(
@@ -95,11 +86,30 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     ])
 }
 
+/// Sends page views to the sites until the task is aborted.
+async fn ingest(grpc: String, token: String, domains: Vec<String>) -> anyhow::Result<()> {
+    let (mut zipf, mut batches) = (Zipf::new(SITES, 1), BatchGenerator::new(1));
+    loop {
+        let prepare = || {
+            (0..BATCHES)
+                .filter_map(|_| {
+                    domains
+                        .get(zipf.next())
+                        .map(|domain| batches.next(domain, BATCH))
+                })
+                .collect::<Vec<_>>()
+        };
+        // The measured requests share this runtime, and must not wait for the generator.
+        let prepared = tokio::task::block_in_place(prepare);
+        send_open(&grpc, &token, prepared, PAUSE).await?;
+    }
+}
+
 /// Returns the time to reopen a filtered page as a fraction of the time to open it first.
 async fn repeat_time_ratio(fixture: &NodeFixture) -> anyhow::Result<f64> {
     let (mut first, mut again) = (probe::microseconds(), probe::microseconds());
     for number in 0..REPEATED_PAGES {
-        let page = queries(GREEDY, Some(&shop_log::filter(number)));
+        let page = queries(GREEDY, Some(&shop_history::filter(number)));
         probe::record(&mut first, open_page(fixture, &page).await?);
         probe::record(&mut again, open_page(fixture, &page).await?);
     }

@@ -45,11 +45,7 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
 }
 
 /// Imports a file through the command line.
-pub(super) async fn import(
-    fixture: &NodeFixture,
-    domain: &str,
-    log: &Path,
-) -> anyhow::Result<Value> {
+async fn import(fixture: &NodeFixture, domain: &str, log: &Path) -> anyhow::Result<Value> {
     let log = log.to_str().context("the path is UTF-8")?;
     fixture
         .node

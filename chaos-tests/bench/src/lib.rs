@@ -28,9 +28,8 @@ mod peers;
 mod probe;
 mod repair;
 mod ring;
-mod scan;
 mod shop;
-mod shop_log;
+mod shop_history;
 mod sql;
 mod sql_abuse;
 mod views;
@@ -47,6 +46,7 @@ use ring::{
     power as ring_power, replace as ring_replace, roll as ring_roll, scale as ring_scale,
     stream as ring_stream, upgrade as ring_upgrade,
 };
+use views::large_site;
 
 type BenchmarkFuture = Pin<Box<dyn Future<Output = anyhow::Result<Vec<Figure>>>>>;
 
@@ -107,8 +107,8 @@ pub const BENCHMARKS: [Benchmark; 40] = [
     measurement!(nats_stream, false),
     measurement!(nats_kill, false),
     measurement!(nats_power, false),
-    measurement!(scan, false),
     measurement!(views, false),
+    measurement!(large_site, false),
     measurement!(shop, false),
     measurement!(sql, false),
     measurement!(analyses, false),

@@ -24,10 +24,20 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
 
 /// Runs a crate's bench and reads its last line, a JSON document.
 pub(super) async fn cargo_bench(package: &str, bench: &str) -> anyhow::Result<Value> {
+    cargo_bench_with(package, bench, &[]).await
+}
+
+/// Like `cargo_bench`, with extra environment variables.
+pub(super) async fn cargo_bench_with(
+    package: &str,
+    bench: &str,
+    environment: &[(&str, &str)],
+) -> anyhow::Result<Value> {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let output = Command::new(cargo)
         .args(["bench", "--quiet", "--package", package, "--bench", bench])
+        .envs(environment.iter().copied())
         .current_dir(root)
         .stderr(std::process::Stdio::inherit())
         .output()

@@ -11,7 +11,7 @@ use super::{
     Figure, FigureGoal,
     dashboard_query::{SHOP, open_page, queries},
     fixture::NodeFixture,
-    probe, shop_log,
+    probe, shop_history,
 };
 
 /// Rounds with and without the demanding client alternate, so that machine drift affects both equally.
@@ -68,7 +68,7 @@ impl<'a> NeighbourProbe<'a> {
     async fn open(&mut self, latency: &mut Histogram<u64>) -> anyhow::Result<()> {
         for _ in 0..ROUND_PAGES {
             self.opened += 1;
-            let page = queries(SHOP, Some(&shop_log::filter(self.opened)));
+            let page = queries(SHOP, Some(&shop_history::filter(self.opened)));
             probe::record(latency, open_page(self.fixture, &page).await?);
         }
         Ok(())

@@ -34,7 +34,7 @@ QUERIES = {
     "sites": "SELECT site, count(*) FROM events WHERE {s} GROUP BY 1 ORDER BY 2 DESC LIMIT 10",
     "pages": "SELECT page, count(*) FROM events WHERE {s} GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
     "pages_on_phones": "SELECT page, count(*) FROM events WHERE {s} AND device = 'Mobile' GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
-    "page_search": "SELECT count(*) FROM events WHERE {s} AND page LIKE '%item-12%'",
+    "page_search": "SELECT count(*) FROM events WHERE {s} AND page LIKE '%walnut-bowl%'",
     "page_visitors": "SELECT page, count(DISTINCT visitor) FROM events WHERE {s} GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
     "browsers": "SELECT browser, os, count(*) FROM events WHERE {s} GROUP BY 1, 2 ORDER BY 1, 2",
     "countries": "SELECT country, count(DISTINCT visitor) FROM events WHERE {s} GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10",
@@ -51,13 +51,13 @@ QUERIES = {
 VIEWS = """
 CREATE SCHEMA equivalent;
 CREATE VIEW equivalent.events AS
-SELECT *, epoch_ms(time_ms) AS time, epoch_ms(time_ms)::DATE AS day FROM temp.main.events WHERE name <> 'engagement';
+SELECT *, epoch_ms(time_ms) AS time, epoch_ms(time_ms)::DATE AS day FROM temp.main.events WHERE name NOT IN ('engagement', 'refund');
 CREATE VIEW equivalent.visits AS
 SELECT * EXCLUDE (pageviews), epoch_ms(first_ms)::DATE AS day, visit_pageviews AS pageviews, visit_duration_ms / 1000 AS duration
 FROM temp.main.visits WHERE is_bounce IS NOT NULL AND generation = 0;
 """
 SITE = "site-10.example"
-SERIES = "SELECT day, visitors FROM metrics WHERE site = 'shop.example' AND day >= current_date - 30 ORDER BY day"
+SERIES = "SELECT day, visitors FROM metrics WHERE site = 'shop.example' AND day >= current_date - 31 ORDER BY day"
 FRAME = "SELECT * FROM events WHERE site = 'site-1.example' LIMIT 1000000"
 
 
@@ -104,12 +104,12 @@ def main(postgres, grpc):
     login = {"username": "bench", "password": urllib.parse.urlsplit(postgres).password}
     with dbapi.connect(f"grpc://{grpc}", db_kwargs=login, autocommit=True) as flight, flight.cursor() as cursor:
         frames, frame = timed(lambda: (cursor.execute(FRAME), cursor.fetch_df())[1], 3)
-    assert len(frame) == 1_000_000
+    assert len(frame) == min(1_000_000, *node.execute("SELECT count(*) FROM events WHERE site = 'site-1.example'").fetchone())
     print(json.dumps({
         "all_sites": ratio(all_sites),
         "one_site": ratio(one_site),
         "series_ms": 1000 * statistics.median(series),
-        "frame_seconds": min(frames),
+        "frame_seconds": min(frames) * 1_000_000 / len(frame),
         "events": node.execute("SELECT count(*) FROM events").fetchone()[0],
         "all_sites_ms": all_sites,
         "one_site_ms": one_site,

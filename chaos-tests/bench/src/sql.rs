@@ -1,17 +1,12 @@
-//! SQL over ten million events of a thousand sites compared with DuckDB on the same files, and the effect of abusive
+//! SQL over ten million events of a thousand shops compared with DuckDB on the same files, and the effect of abusive
 //! SQL clients on another site's dashboard.
+//!
+//! `RINGTAIL_BENCH_EVENTS` sets the approximate number of events.
 
-use std::{
-    fs::{self, File},
-    io::{BufWriter, Write as _},
-    path::Path,
-};
+use std::{fs, ops::RangeInclusive};
 
 use anyhow::{Context, ensure};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use jiff::{Timestamp, tz::TimeZone};
-use rand::{Rng as _, SeedableRng as _, seq::IndexedRandom as _};
-use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 use tokio::process::Command;
 use tokio_postgres::Config;
@@ -20,25 +15,21 @@ use super::{
     Figure, FigureGoal,
     dashboard_query::SHOP,
     fixture::NodeFixture,
-    import::import,
-    load::Zipf,
     neighbour::NeighbourProbe,
-    shop_log::{self, AGENTS, SOURCES},
+    shop_history::{LOADING, ShopHistory, configured_events, finish_loading},
     sql_abuse::SqlAbuse,
 };
 
 const SITES: u32 = 1_000;
-const EVENTS: f64 = 10e6;
-const SECONDS: i64 = 7 * 86_400;
-/// The history ends this long ago, so that all its visits are in the archive.
-const AGE_SECONDS: i64 = 4 * 86_400;
-const PAGES: usize = 2_000;
+/// The history ends four days ago, so that all its visits are in the archive.
+const DAYS_AGO: RangeInclusive<i64> = 5..=11;
 const IMPORTS_AT_ONCE: usize = 3;
 
 /// Runs the benchmark.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let fixture = NodeFixture::start().await?;
-    fill(&fixture).await?;
+    let fixture = NodeFixture::start_with(LOADING).await?;
+    fill(&fixture, configured_events()?).await?;
+    let fixture = finish_loading(fixture).await?;
     let timings = run_python_bench(&fixture).await?;
     let number = |name: &str| {
         timings
@@ -73,8 +64,8 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     Ok(figures)
 }
 
-/// Imports Zipf-distributed sites and the shop, and archives everything.
-async fn fill(fixture: &NodeFixture) -> anyhow::Result<()> {
+/// Imports shops with Zipf-distributed sizes, and the shop whose dashboard is measured.
+async fn fill(fixture: &NodeFixture, events: usize) -> anyhow::Result<()> {
     let domains: Vec<String> = (1..=SITES)
         .map(|rank| format!("site-{rank}.example"))
         .collect();
@@ -83,49 +74,15 @@ async fn fill(fixture: &NodeFixture) -> anyhow::Result<()> {
         .await?;
     let weights: f64 = (1..=SITES).map(|rank| 1.0 / f64::from(rank)).sum();
     let importing = (1..=SITES).zip(&domains).map(async |(rank, domain)| {
-        let log = fixture.folder.path().join(domain);
-        write(&log, rank, (EVENTS / weights / f64::from(rank)) as usize)?;
-        import(fixture, domain, &log).await?;
-        anyhow::Ok(fs::remove_file(log)?)
+        let share = events as f64 / weights / f64::from(rank);
+        let history = ShopHistory::new(share as usize, DAYS_AGO);
+        history.import(fixture, domain).await
     });
     stream::iter(importing)
         .buffer_unordered(IMPORTS_AT_ONCE)
         .try_collect::<()>()
         .await?;
-    let log = fixture.folder.path().join(SHOP);
-    shop_log::write(&log)?;
-    import(fixture, SHOP, &log).await?;
-    fixture
-        .node
-        .command_json(&["archive", "seal"])
-        .await
-        .map(drop)
-}
-
-/// Writes the access log of a site: visits of one to nine page views, with Zipf-distributed pages.
-fn write(path: &Path, rank: u32, events: usize) -> anyhow::Result<()> {
-    let mut random = ChaCha8Rng::seed_from_u64(rank.into());
-    let mut pages = Zipf::new(PAGES, rank.into());
-    let first = Timestamp::now().as_second() - AGE_SECONDS - SECONDS;
-    let (mut log, mut written) = (BufWriter::new(File::create(path)?), 0);
-    while written < events {
-        let started_at = first + SECONDS * written as i64 / events as i64;
-        let minute = Timestamp::from_second(started_at)?.to_zoned(TimeZone::UTC);
-        let minute = minute.strftime("%d/%b/%Y:%H:%M").to_string();
-        let [network, high, middle, low] = random.random::<[u8; 4]>();
-        let address = format!("{}.{high}.{middle}.{low}", 77 + network % 16);
-        let agent = AGENTS.choose(&mut random).unwrap_or(&"");
-        let mut source = *SOURCES.choose(&mut random).unwrap_or(&"-");
-        for second in (0..random.random_range(1..10)).map(|view| 6 * view) {
-            let page = pages.next();
-            writeln!(
-                log,
-                "{address} - - [{minute}:{second:02} +0000] \"GET /products/item-{page} HTTP/1.1\" 200 5000 \"{source}\" \"{agent}\""
-            )?;
-            (source, written) = ("-", written + 1);
-        }
-    }
-    Ok(log.flush()?)
+    ShopHistory::small().import(fixture, SHOP).await
 }
 
 fn connection(fixture: &NodeFixture) -> anyhow::Result<String> {

@@ -27,7 +27,7 @@ static ALLOCATOR: Cap<MiMalloc> = Cap::new(MiMalloc, usize::MAX);
 
 fn main() {
     let events = event_count(10_000_000);
-    let shop = shop(events, |_| ());
+    let shop = shop(events);
     let stored = shop.rows.values().map(Bytes::len).sum::<usize>() as f64 / events as f64;
     // Drop these first, because they share memory with the state at noon.
     drop((shop.state, shop.rows));

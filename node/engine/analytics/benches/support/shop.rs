@@ -45,21 +45,11 @@ impl Shop {
             };
         }
     }
-
-    /// Moves all data to the store by applying an event two days later and checkpointing.
-    pub fn flush_to_store(&mut self) {
-        let (after, mut random) = (START_MS + (DAYS + 1) * DAY_MS, Random(1));
-        self.apply(
-            after,
-            &[Pool::new(&mut random).event(1, after, &mut random)],
-        );
-        self.checkpoint();
-    }
 }
 
 /// Generates visits of 1 to 40 events over 5,000 Zipf-distributed pages, with two engagement events for every three
 /// other events.
-pub fn shop(events: usize, mut each: impl FnMut(&Event)) -> Shop {
+pub fn shop(events: usize) -> Shop {
     let mut random = Random(0x5EED);
     let pool = Pool::new(&mut random);
     let pages: Vec<Text> = (0..5_000)
@@ -109,7 +99,6 @@ pub fn shop(events: usize, mut each: impl FnMut(&Event)) -> Shop {
             }
         }
         all.sort_by_key(|event| event.time);
-        all.iter().for_each(&mut each);
         for batch in all.chunks(1_000) {
             let leader_time = batch.last().unwrap().time.unwrap().0;
             shop.apply(leader_time, batch);
