@@ -67,6 +67,29 @@ describe("a shop with orders", () => {
     assert.equal(await main.getByText(en.common.metrics.sales, { exact: true }).or(main.getByText(en.reports.sales.unnumbered)).count(), 0);
   });
 
+  test("the overview requests each panel and chart once, even if the site's events arrive late", async () => {
+    const { page, idle, close } = await chromium.merchant();
+    const sent = [];
+    page.on("request", (request) => request.url().includes("/api/v2/") && sent.push(request.postDataJSON()));
+    let release;
+    const held = new Promise((resolve) => (release = resolve));
+    await page.route("**/api/v2/query", async (route) => {
+      if (route.request().postDataJSON().dimensions?.[0] === "event:name") await held;
+      await route.continue();
+    });
+    await page.goto(`${node.url}/${domain}${period}#token=${node.token}`);
+    await page.getByTestId("headline-visitors").waitFor();
+    release();
+    await tile(page, "net_revenue", "€40.00");
+    await idle();
+
+    const panels = sent.filter((body) => body.include?.total_rows).map((body) => body.dimensions[0]);
+    assert.deepEqual(panels.toSorted(), ["event:goal", "event:page", "visit:channel", "visit:country", "visit:device"]);
+    const lines = sent.filter((body) => body.include?.time_labels).map((body) => `${body.date_range[0]} ${body.metrics[0]}`);
+    assert.deepEqual(lines.toSorted(), [`${dayBefore} net_revenue`, `${day} net_revenue`]);
+    await close();
+  });
+
   test("the sales page keeps the period, and lists another currency separately", async () => {
     await openReport(page, en.app.nav.sales);
     const expected = { orders: "2", net_revenue: "€40.00", average_order_value: "€50.00", gross_revenue: "€50.00", refunds: "€10.00" };

@@ -12,6 +12,7 @@ import { useClient } from "../view/session";
 /** The part of the dashboard's state that analyses depend on. */
 export interface AnalysisState {
   context: Accessor<QueryContext>;
+  isReady: Accessor<boolean>;
   refresh: { refreshTick: Accessor<number> };
 }
 
@@ -40,7 +41,7 @@ export function createAnalysis<Kind extends AnalysisKind>(
     return body ? client.analysisCsv(kind, body) : "";
   };
   return {
-    ...createRequest(request, (body, signal) => client.analyze(kind, body, signal), state.refresh.refreshTick),
+    ...createRequest(request, (body, signal) => client.analyze(kind, body, signal), state.refresh.refreshTick, state.isReady),
     csv,
     download: async () => saveCsv(fileName(request() ?? state.context(), kind), await csv()),
   };

@@ -1,6 +1,6 @@
 // The sentence above the chart that explains the change of the selected metric.
 
-import { createMemo, createSignal, onCleanup } from "solid-js";
+import { createEffect, createMemo, createSignal, onCleanup } from "solid-js";
 import type { ChangesRequest } from "../api/generated";
 import { lazyPage } from "../app/lazy";
 import { createLoad } from "../kit/load";
@@ -11,6 +11,7 @@ import { Show } from "../view/conditional";
 import type { ReportProps } from "../view/dashboard_state";
 import { Icon } from "../view/icon";
 import { filtersOf, totalQuery } from "../view/query_context";
+import { isAnyReportLoading } from "../view/report";
 import { useClient } from "../view/session";
 import { compose } from "./sentence";
 import { changesText as text } from "./text";
@@ -49,9 +50,19 @@ export default function ChangeSummary(props: {
     };
   };
   const planned = createMemo(plan, undefined, { equals: (a, b) => JSON.stringify(a) === JSON.stringify(b) });
+  // The node runs a site's large scans one at a time, so this request would delay every report that is still loading.
+  const [due, setDue] = createSignal<ChangesRequest | string>();
+  createEffect(() => {
+    const request = planned();
+    if (isAnyReportLoading()) return;
+    // The change that caused this request may be about to start other reports.
+    const timer = setTimeout(() => setDue(request));
+    onCleanup(() => clearTimeout(timer));
+  });
+  const isDue = (): boolean => due() === planned();
   const load = createLoad(async (signal) => {
     const request = planned();
-    return typeof request === "string" ? null : { request, result: await client.analyze("changes", request, signal) };
+    return typeof request === "string" || !isDue() ? null : { request, result: await client.analyze("changes", request, signal) };
   });
   const timer = setInterval(() => !document.hidden && (state.range()?.to ?? "") >= state.today() && load.reload(), refreshMs);
   onCleanup(() => clearInterval(timer));
@@ -67,7 +78,7 @@ export default function ChangeSummary(props: {
   });
   const message = (): string => {
     const request = planned();
-    return typeof request === "string" ? request : load.isLoading() ? text.loading : text.unavailable;
+    return typeof request === "string" ? request : !isDue() || load.isLoading() ? text.loading : text.unavailable;
   };
   return (
     <section aria-label={text.title} data-testid="changes" classList={{ "is-loading": !shown() && message() === text.loading }}>

@@ -17,6 +17,9 @@ export interface EventProperty {
   dimension: string;
 }
 
+export const hasCustomEvent = (events: string[]): boolean =>
+  Object.values(conventions).some(({ event }) => events.some((name) => event.test(name)));
+
 export function findCustomEvent(kind: keyof typeof conventions, site: { events: string[]; propertyKeys: string[] }): EventProperty | null {
   const names = site.events.filter((name) => conventions[kind].event.test(name));
   const key = conventions[kind].keys.find((key) => site.propertyKeys.includes(key));

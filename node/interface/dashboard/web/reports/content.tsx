@@ -1,8 +1,8 @@
 // The content page: page titles, search terms, missing pages and Core Web Vitals.
 
-import { createMemo, For } from "solid-js";
+import { createEffect, createMemo, For } from "solid-js";
 import { Failure, Loading } from "../kit/load";
-import { findCustomEvent } from "../model/custom_events";
+import { findCustomEvent, hasCustomEvent } from "../model/custom_events";
 import { type ApiFilter, toContentFilters } from "../model/filters";
 import { formatValue } from "../model/format";
 import { type Column, columns, knownValuesTab, type Tab } from "../model/panels";
@@ -46,6 +46,7 @@ export default function Content(props: ReportProps) {
     };
   }, refresh.refreshTick);
   const values = createMemo(() => speed.response()?.results[0]?.metrics.map((value) => numberOf(value)) ?? []);
+  createEffect(() => hasCustomEvent(profile().events) && props.state.loadPropertyKeys());
   const customSearch = () => findCustomEvent("search", profile());
   const searches = createReport(() => {
     const { site_id, date_range } = context();

@@ -43,6 +43,7 @@ export function CountriesPanel(props: PanelProps) {
 
 function Countries(props: PanelProps & { column: Column }) {
   const report = createReport(() => {
+    if (!props.isReady()) return null;
     const { site_id, date_range } = props.context;
     const all = filtersOf(props.context, props.column.scope === "goal" ? "goal" : "all", countsMatchingEvents(country, props.features));
     return {

@@ -14,7 +14,7 @@ import { DownloadEvents } from "./download";
 import { OverviewPage } from "./overview_page";
 import { PeriodPicker } from "./period_picker";
 import { createRealtime, RealtimeCount, SalesToday } from "./realtime";
-import { unlistedEvents } from "./report";
+import { createSlow, unlistedEvents } from "./report";
 import { Scope } from "./scope";
 import { useClient } from "./session";
 
@@ -42,6 +42,7 @@ export function Dashboard(props: DashboardProps) {
   const { liveTick } = refresh;
   const domain = createMemo(() => props.site.domain);
   const realtime = createRealtime(domain, refresh.request);
+  const isSlow = createSlow(() => !state.isReady());
   return (
     <Show when={!profile().isEmpty || !client.rights.canRead || props.page !== "dashboard"} fallback={<Setup site={props.site} />}>
       <main>
@@ -61,7 +62,14 @@ export function Dashboard(props: DashboardProps) {
             </Show>
           </div>
           <PeriodPicker period={period()} range={range()} today={today()} onPeriod={(period) => props.onView({ period, interval: null })} />
-          <Scope view={props.view} context={context()} profile={profile()} segments={segments} onView={props.onView} />
+          <Scope
+            view={props.view}
+            context={context()}
+            profile={profile()}
+            segments={segments}
+            onEdit={state.loadPropertyKeys}
+            onView={props.onView}
+          />
           <Actions
             site={props.site}
             context={context()}
@@ -96,8 +104,12 @@ export function Dashboard(props: DashboardProps) {
         <Show when={isAnalysisPage(props.page)}>
           <AnalysisTabs {...props} />
         </Show>
-        {/* The layout depends on whether the site has sales, so it waits until that is known. */}
-        <Show when={state.orders.isSettled() && pages[props.page]} keyed fallback={<div class="card overview is-loading is-placeholder" />}>
+        {/* The layout depends on whether the site has sales, so it waits until that is known, unless that would delay the totals. */}
+        <Show
+          when={(state.isReady() || isSlow()) && pages[props.page]}
+          keyed
+          fallback={<div class="card overview is-loading is-placeholder" />}
+        >
           {(Page) => (
             <ExplainProvider site={props.site} context={context()}>
               <Page {...props} state={state} />

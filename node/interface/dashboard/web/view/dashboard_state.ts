@@ -7,7 +7,7 @@ import { type Range, todayIn } from "../model/dates";
 import { expandSegments, filterForRow, isItemFilter, toggle, toTrafficFilters, toVisitFilters } from "../model/filters";
 import { apiMetricNames, type MetricScope, metricsOf, type SiteFeatures, salesMetric } from "../model/metrics";
 import { comparisonQuery, comparisonRange, latestRange, type Period, resolvePeriod } from "../model/period";
-import type { ReportPage } from "../model/routes";
+import { isAnalysisPage, type ReportPage } from "../model/routes";
 import { amounts, numberOf } from "../model/values";
 import { createOrders } from "./orders";
 import { type PanelProps, type QueryContext, totalQuery } from "./query_context";
@@ -56,7 +56,9 @@ export function createDashboardState(props: DashboardProps) {
   const goals = createRecords(domain, "goals");
   const segments = createRecords(domain, "segments");
   const notes = createRecords(domain, "annotations");
-  const site = createSiteProfile(domain, goals.list, liveTick, () => dateRange(range()), refreshTick);
+  const [needsPropertyKeys, setNeedsPropertyKeys] = createSignal(false);
+  const loadPropertyKeys = (): void => void setNeedsPropertyKeys(true);
+  const site = createSiteProfile(domain, goals.list, liveTick, () => (needsPropertyKeys() ? dateRange(range()) : null), refreshTick);
   const filters = createMemo(() => expandSegments(props.view.filters, segments.list()));
   createEffect(() => site().firstDay === today() && setFallback({ from: today(), to: today() }));
   const dates = createMemo(() => ({
@@ -65,7 +67,13 @@ export function createDashboardState(props: DashboardProps) {
     compare: comparisonQuery(period(), before(), props.view.comparison),
   }));
 
-  const orders = createOrders(site, dates, refreshTick);
+  const orders = createOrders(site, dates, refreshTick, !!props.site.currency);
+  // These responses decide the metrics and filters of most reports, so a report that is sent earlier would have to be sent again.
+  const isReady = createMemo(
+    (was) => was === true || (orders.isSettled() && [goals, segments].every((records) => records.isLoaded() || records.error())),
+  );
+  // An effect sets the signal, so that the overview requests the keys after its chart and panels.
+  createEffect(() => (props.page === "dashboard" ? isReady() : isAnalysisPage(props.page)) && loadPropertyKeys());
   const basis = createMemo((): SiteFeatures["basis"] => {
     if (orders.hasOnlyTotals()) return props.page === "sales" && filters().length === 0 ? "orders" : "events";
     // Lists of expired days have only the revenue of events, which must not look like net sales.
@@ -89,13 +97,10 @@ export function createDashboardState(props: DashboardProps) {
   const salesScope = (): MetricScope => salesMetric(features()).scope;
 
   const total = createReport(() => totalQuery(context(), "all"), refreshTick);
-  const salesReport = createReport(
-    () => (orders.isSettled() && features().hasSales ? totalQuery(context(), salesScope()) : null),
-    refreshTick,
-  );
+  const salesReport = createReport(() => (isReady() && features().hasSales ? totalQuery(context(), salesScope()) : null), refreshTick);
   const createGoalReport = (scope: MetricScope) =>
     createReport(() => {
-      const isShown = props.page === "dashboard" && orders.isSettled() && metricsOf(features()).some((metric) => metric.scope === scope);
+      const isShown = props.page === "dashboard" && isReady() && metricsOf(features()).some((metric) => metric.scope === scope);
       return isShown ? totalQuery(context(), scope) : null;
     }, refreshTick);
   const [converted, buyers, conversion] = [createGoalReport("goal"), createGoalReport("buyers"), createGoalReport("conversion")];
@@ -117,7 +122,7 @@ export function createDashboardState(props: DashboardProps) {
       JSON.stringify([request.site_id, request.date_range, request.filters ?? []]) ===
         JSON.stringify([domain(), context().date_range, context().filters]);
     // Orders from a server or a file can have no visitor.
-    return !!isCurrent && !visitors() && orders.isSettled() && !orders.isLoading() && !salesReport.isLoading() && currencies().length === 0;
+    return !!isCurrent && !visitors() && isReady() && !orders.isLoading() && !salesReport.isLoading() && currencies().length === 0;
   });
 
   const activeDays = createReport(
@@ -173,6 +178,7 @@ export function createDashboardState(props: DashboardProps) {
       return props.view.filters;
     },
     refreshTick,
+    isReady,
     onPick: (dimension: string, value: string) => props.onView({ filters: toggle(props.view.filters, filterForRow(dimension, value)) }),
   };
 
@@ -187,6 +193,8 @@ export function createDashboardState(props: DashboardProps) {
     segments,
     notes,
     profile: site,
+    loadPropertyKeys,
+    isReady,
     orders,
     countsOrders,
     features,

@@ -3,15 +3,18 @@
 import { type Accessor, createMemo } from "solid-js";
 import type { Query } from "../api/types";
 import type { QueryContext } from "./query_context";
-import { createReport } from "./report";
+import { createReport, hasFinished } from "./report";
 import type { SiteProfile } from "./site_profile";
 
+/** If `isLikelyShop` is true, the request does not wait for the site's events. */
 export function createOrders(
   profile: Accessor<SiteProfile>,
   context: Accessor<Pick<QueryContext, "site_id" | "date_range" | "compare">>,
   refreshTick: Accessor<number>,
+  isLikelyShop = false,
 ) {
-  const isShop = (): boolean => profile().sales.length > 0 || profile().events.some((name) => name.toLowerCase() === "purchase");
+  const hasPurchases = (): boolean => profile().sales.length > 0 || profile().events.some((name) => name.toLowerCase() === "purchase");
+  const isShop = (): boolean => (profile().isSettled ? hasPurchases() : isLikelyShop);
   const query = (metrics = ["orders", "refunds", "buyers"]): Query | null => {
     const { site_id, date_range, compare } = context();
     return isShop() ? { site_id, date_range, metrics, ...(compare && { include: { compare } }) } : null;
@@ -21,7 +24,7 @@ export function createOrders(
   const isCurrent = (): boolean => JSON.stringify(report.request()) === JSON.stringify(query());
   // Buyers cannot be counted in a period whose orders have expired. The previous period's response then no longer applies.
   const row = () => (report.error() && !isCurrent() ? undefined : report.response()?.results[0]);
-  const hasAnswer = (): boolean => !isShop() || !!report.response() || !!report.error() || report.isSlow();
+  const hasAnswer = (): boolean => !isShop() || hasFinished(report.error() ? totals : report);
   return {
     /** Whether the period or its comparison has an order or a refund, regardless of the filters. */
     exist: createMemo(() => [row(), row()?.comparison].some((part) => part?.metrics.some(Boolean))),
@@ -29,6 +32,6 @@ export function createOrders(
     hasOnlyTotals: createMemo(() => !row() && !totals.error() && !!totals.response()?.results[0]?.metrics[0]),
     error: report.error,
     isLoading: report.isLoading,
-    isSettled: createMemo((was) => was === true || (profile().isSettled && hasAnswer())),
+    isSettled: (): boolean => profile().isSettled && hasAnswer(),
   };
 }

@@ -85,7 +85,11 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
       include: { time_labels: true },
     };
   };
-  const seriesReport = createReport(() => (chartRange() ? seriesQuery(state.context().date_range) : null), state.refresh.refreshTick);
+  const seriesReport = createReport(
+    () => (chartRange() ? seriesQuery(state.context().date_range) : null),
+    state.refresh.refreshTick,
+    state.isReady,
+  );
   const comparisonQuery = (): Query | null => {
     const [before, context] = [state.before(), state.context()];
     if (!before || !context.compare) return null;
@@ -93,7 +97,7 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
     // The weeks and months of the comparison range start on other days, so the node must count it in shifted buckets.
     return { ...seriesQuery(context.date_range), include: { compare: context.compare, empty_buckets: true } };
   };
-  const comparisonReport = createReport(comparisonQuery, state.refresh.refreshTick);
+  const comparisonReport = createReport(comparisonQuery, state.refresh.refreshTick, state.isReady);
 
   const series = createMemo(() => {
     const response = seriesReport.response();
@@ -133,7 +137,7 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
 
   const forecastQuery = createMemo((): ForecastQuery | null => {
     const [range, width] = [chartRange(), interval()];
-    if (!isFirstPage || !client.has("forecast") || !range || (width !== "hour" && width !== "day")) return null;
+    if (!isFirstPage || !state.isReady() || !client.has("forecast") || !range || (width !== "hour" && width !== "day")) return null;
     const horizon = horizonOf(range, width, state.today());
     if (horizon === null) return null;
     return {

@@ -38,7 +38,7 @@ export function createPanelRows(props: PanelProps & { tabs: Tab[] }, { tab, sort
   const sortColumn = createMemo((): Column => columns().find((column) => column.name === sorted()) ?? columns()[0]!);
   // Each query is evaluated immediately. The first sort column has the first scope, so the primary report exists before the others.
   const reports: Report[] = [];
-  for (const scope of columnScopes) reports.push(createReport(() => queryFor(scope), props.refreshTick));
+  for (const scope of columnScopes) reports.push(createReport(() => queryFor(scope), props.refreshTick, props.isReady));
 
   function reportOf(scope: Column["scope"]): Report {
     return reports[columnScopes.indexOf(scope)]!;

@@ -36,6 +36,8 @@ export interface PanelProps {
   currency: string | null;
   filters: Filter[];
   refreshTick: Accessor<number>;
+  /** False until the site's features are known. */
+  isReady: Accessor<boolean>;
   onPick: (dimension: string, value: string) => void;
 }
 

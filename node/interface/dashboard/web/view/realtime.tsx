@@ -12,7 +12,7 @@ import { text } from "../text";
 import { Show } from "./conditional";
 import { Dialog } from "./dialog";
 import { Sales } from "./list";
-import { createReport } from "./report";
+import { createReport, hasFinished } from "./report";
 import { useClient } from "./session";
 
 const Live = lazyPage(() => import("./live"));
@@ -109,18 +109,19 @@ export function RealtimeCount(props: { state: RealtimeState; domain: string; ref
 
 /** `currency` is the one in which net sales and zero sales are shown. */
 export function SalesToday(props: { domain: string; today: Day; currency: string; refreshTick: Accessor<number>; onClick: () => void }) {
-  const report = createReport(
-    () => ({ site_id: props.domain, date_range: [props.today, props.today], metrics: ["total_revenue"] }),
-    props.refreshTick,
-  );
   const orders = createReport(
     () => ({ site_id: props.domain, date_range: [props.today, props.today], metrics: ["net_revenue"] }),
     props.refreshTick,
   );
   const net = () => orders.response()?.results[0]?.metrics[0];
+  const report = createReport(
+    () =>
+      hasFinished(orders) && !net() ? { site_id: props.domain, date_range: [props.today, props.today], metrics: ["total_revenue"] } : null,
+    props.refreshTick,
+  );
   const sales = () => amounts(report.response()?.results[0]?.metrics[0]);
   return (
-    <Show when={report.response() && !orders.isLoading()}>
+    <Show when={(net() || report.response()) && !orders.isLoading()}>
       <button type="button" title={text.realtime.showToday} data-testid="sales-today" onClick={() => props.onClick()}>
         <strong>
           <Show when={net()} fallback={formatShort(sales().length > 0 ? sales() : { value: 0, currency: props.currency })}>

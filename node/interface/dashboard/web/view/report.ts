@@ -31,10 +31,18 @@ export function unlistedEvents(range: Query["date_range"]): number {
   return Math.max(0, ...shown.map((report) => report.response()?.meta.unlisted_events ?? 0));
 }
 
-/** `query` returns `null` while there is nothing to fetch. `refreshTick` repeats the query without a loading state. */
-export function createReport(query: Accessor<Query | null>, refreshTick: Accessor<number>): Report {
+export const isAnyReportLoading = (): boolean => reports().some((report) => report.isLoading());
+
+/** Returns whether a report has a response or has failed. */
+export const hasFinished = (report: Report): boolean => report.response() !== null || report.error() !== null;
+
+/**
+ * `query` returns `null` while there is nothing to fetch. `refreshTick` repeats the query without a loading state. Until `isReady` is
+ * true, the report is in its loading state but sends nothing.
+ */
+export function createReport(query: Accessor<Query | null>, refreshTick: Accessor<number>, isReady?: Accessor<boolean>): Report {
   const client = useClient();
-  return createRequest(query, (request, signal) => client.query(request, signal), refreshTick);
+  return createRequest(query, (request, signal) => client.query(request, signal), refreshTick, isReady);
 }
 
 /** Like `createReport`, for any request about a site and period. */
@@ -42,6 +50,7 @@ export function createRequest<Request extends AnyRequest, Result extends AnyResu
   query: Accessor<Request | null>,
   send: (request: Request, signal: AbortSignal) => Promise<Result>,
   refreshTick: Accessor<number>,
+  isReady: Accessor<boolean> = () => true,
 ): Report<Request, Result> {
   const [shown, setShown] = createSignal<{ response: Result; request: Request } | null>(null);
   const [error, setError] = createSignal<string | null>(null);
@@ -57,7 +66,7 @@ export function createRequest<Request extends AnyRequest, Result extends AnyResu
     // Never show one site's data under another site's name.
     if (request?.site_id !== site) setShown(null);
     site = request?.site_id;
-    if (!request) return;
+    if (!request || !isReady()) return;
 
     const controller = new AbortController();
     onCleanup(() => controller.abort());

@@ -1,6 +1,6 @@
 // The Filter button, and a removable chip for each filter.
 
-import { createSignal, For } from "solid-js";
+import { createEffect, createSignal, For } from "solid-js";
 import type { Segment } from "../api/types";
 import { lazyPage } from "../app/lazy";
 import type { View } from "../model/address";
@@ -22,10 +22,13 @@ export function Scope(props: {
   context: QueryContext;
   profile: SiteProfile;
   segments: Records<"segments">;
+  /** Called when the filter dialog opens. */
+  onEdit: () => void;
   onView: (change: Partial<View>) => void;
 }) {
   const client = useClient();
   const [edited, setEdited] = createSignal<Filter | "new" | null>(null);
+  createEffect(() => edited() && props.onEdit());
   const [segment, setSegment] = createSignal<Segment | "new" | null>(null);
   const filters = (): Filter[] => props.view.filters;
   let add!: HTMLButtonElement;

@@ -6,7 +6,7 @@ import { noGoal } from "../model/address";
 import { noProperty, remainder } from "../model/dimensions";
 import type { SiteFeatures } from "../model/metrics";
 import { amounts } from "../model/values";
-import { createReport } from "./report";
+import { createReport, hasFinished } from "./report";
 
 /** The maximum number of event names or property keys to fetch. */
 const namesMax = 200;
@@ -15,7 +15,7 @@ const namesMax = 200;
 const automaticEvents = ["pageview", "engagement", "repeated_order", "cancelled_order", "unconfirmed_order", "404"];
 
 export interface SiteProfile {
-  /** False until the site's events are known. It becomes true earlier if that request fails or is slow. */
+  /** False until the site's events are known or their request has failed. */
   isSettled: boolean;
   /** Whether the site is known to have neither events nor imported totals. */
   isEmpty: boolean;
@@ -28,15 +28,16 @@ export interface SiteProfile {
   events: string[];
   /** The currency with the most sales. */
   currency: string | null;
-  /** The property keys in the range, sorted by visitors in descending order. */
+  /** The property keys in the range, most frequent first. */
   propertyKeys: string[];
 }
 
+/** `range` returns `null` while the property keys are not needed. */
 export function createSiteProfile(
   domain: Accessor<string>,
   goals: Accessor<Goal[]>,
   liveTick: Accessor<number>,
-  range: Accessor<Query["date_range"]>,
+  range: Accessor<Query["date_range"] | null>,
   refreshTick: Accessor<number>,
 ): Accessor<SiteProfile> {
   const breakdownQuery = (dimension: string, date_range: Query["date_range"], metrics: string[]): Query => ({
@@ -47,10 +48,13 @@ export function createSiteProfile(
     pagination: { limit: namesMax },
   });
   const names = createReport(() => breakdownQuery("event:name", "all", ["events", "total_revenue"]), liveTick);
-  const properties = createReport(() => breakdownQuery("event:props", range(), ["visitors"]), refreshTick);
+  const properties = createReport(() => {
+    const dates = range();
+    return dates ? breakdownQuery("event:props", dates, ["events"]) : null;
+  }, refreshTick);
 
   // Once it is true, it stays true while the next request loads.
-  const isSettled = createMemo((was) => was === true || names.response() !== null || names.error() !== null || names.isSlow());
+  const isSettled = createMemo((was) => was === true || hasFinished(names));
 
   const profile = (): SiteProfile => {
     const events = (names.response()?.results ?? []).map((row) => ({ name: row.dimensions[0] ?? "", revenue: amounts(row.metrics[1]) }));
