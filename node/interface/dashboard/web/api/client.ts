@@ -6,6 +6,7 @@ import type { AnalysisKind, AnalysisRequest, AnalysisResponse } from "./analyses
 import { ConsistencyTokens, type TokenRequest } from "./consistency_tokens";
 import type { Forecast, ForecastQuery } from "./forecast";
 import { hasStatus, invalid, jsonRequest, type Method, type RequestOptions, request, send, type Transport } from "./http";
+import { retryIfQueued } from "./queued";
 import type { Erasure, Ring, RingSnapshot, Status } from "./ring";
 import type { Account, Answer, Kept, Query, Site } from "./types";
 
@@ -146,7 +147,7 @@ export class Client {
     signal: AbortSignal | null,
   ): Promise<Response> {
     const post = (query: TokenRequest): Promise<Response> =>
-      this.fetch("/api/v2/" + route, { ...jsonRequest("POST", query, accept), signal });
+      retryIfQueued(() => this.fetch("/api/v2/" + route, { ...jsonRequest("POST", query, accept), signal }));
     const isBadRequest = (error: unknown): boolean => hasStatus(error, 400);
     try {
       return await post(this.tokens.withToken(query)).catch((error) => {
