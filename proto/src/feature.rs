@@ -167,4 +167,8 @@ features! {
         /// The hashed ids of expired orders, by which a further copy is recognized.
         ExpiredOrderIds,
     }
+    13 => {
+        /// A second copy of the visits of finished days, which scans read faster than their hours.
+        JoinedDays,
+    }
 }

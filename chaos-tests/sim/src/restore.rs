@@ -82,7 +82,7 @@ pub(crate) async fn back_up_and_restore(
         &raft,
         slots,
         groups,
-        Arc::new(Aggregator),
+        Arc::new(Aggregator::default()),
         deps,
         PartitionOptions::default(),
     )

@@ -78,10 +78,10 @@ impl InjectedFault {
 
     /// Returns the site state machine for a node that started at `started`.
     #[must_use]
-    pub fn site_machine(self, started: UnixMillis) -> Arc<dyn SiteMachine> {
+    pub fn site_machine(self, intact: Aggregator, started: UnixMillis) -> Arc<dyn SiteMachine> {
         match self {
             Self::ForgetDedup => Arc::new(drops_dedup_state::DropsDedupState { started }),
-            _ => Arc::new(Aggregator),
+            _ => Arc::new(intact),
         }
     }
 

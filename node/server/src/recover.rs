@@ -132,7 +132,7 @@ async fn write_groups(
                     let message = "the old ring has an archive; specify a new one with --archive";
                     return Err(ExitError::new(ExitKind::Usage, message));
                 }
-                let written = partition.write(&target, &Aggregator).await;
+                let written = partition.write(&target, &Aggregator::default()).await;
                 written.map_err(to_exit_error)?;
             }
             PartitionSource::Backup(backup) => {

@@ -111,7 +111,7 @@ impl RunningNode {
             store: Arc::clone(&core.store),
             raft: Arc::clone(&core.raft),
             metadata: core.metadata.clone(),
-            machine: Arc::new(ringtail_aggregator::Aggregator),
+            machine: Arc::new(ringtail_aggregator::Aggregator::default()),
             partitions: Arc::clone(&groups.partitions),
             replica_manager: Arc::clone(&groups.replica_manager),
             router: groups.router.clone(),

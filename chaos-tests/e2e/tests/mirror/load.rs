@@ -176,7 +176,7 @@ async fn hash_of(mirror: &Mirror, site: SiteGeneration) -> Result<Option<String>
     }
     store.commit(batch).unwrap();
     let rows = SiteReader::new(store.snapshot(), site);
-    let state = Aggregator.load(site, b"", &rows);
+    let state = Aggregator::default().load(site, b"", &rows);
     let hash = state.and_then(|state| state.state_hash(&rows));
     Ok(hash.ok().map(hex::encode))
 }

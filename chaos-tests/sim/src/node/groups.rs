@@ -48,7 +48,10 @@ pub(super) async fn open_partitions(
     let directory = metadata.view();
     let hosted = directory.hosted_by(node);
     let slots = (*directory.slots()).clone();
-    let machine = ring.bug.fault().site_machine(host.clock.wall());
+    let machine = ring.bug.fault().site_machine(
+        ringtail_aggregator::Aggregator::joining_days(|| true),
+        host.clock.wall(),
+    );
     let partitions = Partitions::open(raft, slots, hosted, machine, deps, options).await?;
     if node == BOOTSTRAP_NODE {
         let own_groups = directory.never_moved(node, &partitions.hosted());

@@ -17,7 +17,7 @@ use serde::{
 };
 
 /// The released levels, with the hashes of their lists. Each list includes the unreleased levels before it.
-const RELEASED: [(u32, &str); 8] = [
+const RELEASED: [(u32, &str); 9] = [
     (4, "d9d537e38e83b561"),
     (6, "4f7b01387cdb2247"),
     (7, "1eb9c40db31caaeb"),
@@ -26,6 +26,7 @@ const RELEASED: [(u32, &str); 8] = [
     (10, "0867cf8520eb29c3"),
     (11, "2ce0a13464e5c77d"),
     (12, "4f00b8b8d4baeddf"),
+    (13, "b36a7acec8778876"),
 ];
 
 fn in_workspace(path: &str) -> PathBuf {

@@ -26,6 +26,8 @@ use crate::{
 
 /// The maximum number of rollup steps per site in one round. A long history takes several rounds.
 const SITE_ROLL_UPS_MAX: usize = 32;
+/// A round begins no further step of rollups after this time, because the next checkpoints wait for it.
+const ROLL_UP_MS_MAX: u64 = 5_000;
 /// The number of checkpoints that are requested at a time. They share one wake-up of the actors' thread, and delay the
 /// entries and queries behind them.
 const CONCURRENT_CHECKPOINTS: usize = 8;
@@ -198,17 +200,23 @@ impl Maintenance {
     async fn roll_up(&self) -> usize {
         let mut left = self.partition.options.round_roll_ups_max;
         let mut steps = 0;
+        let started_ms = self.partition.now_ms();
+        let is_overdue = || self.partition.now_ms().saturating_sub(started_ms) >= ROLL_UP_MS_MAX;
         let waiting = self.partition.roll_ups.lock().len();
         for _ in 0..waiting {
             let site = match left {
                 0 => None,
+                _ if is_overdue() => None,
                 _ => self.partition.roll_ups.lock().pop(),
             };
             let Some(site) = site else { break };
             if !self.partition.active_generations().contains(site) {
                 continue;
             }
-            let done = match self.roll_up_site(site, left.min(SITE_ROLL_UPS_MAX)).await {
+            let done = match self
+                .roll_up_site(site, left.min(SITE_ROLL_UPS_MAX), is_overdue)
+                .await
+            {
                 Ok(RollUpProgress { steps, has_more }) => {
                     if has_more {
                         self.partition.roll_ups.lock().push(site);
@@ -232,9 +240,16 @@ impl Maintenance {
         &self,
         site: SiteGeneration,
         steps_max: usize,
+        is_overdue: impl Fn() -> bool,
     ) -> Result<RollUpProgress, PartitionError> {
         let partition = &self.partition;
         for steps in 0..steps_max {
+            if is_overdue() {
+                return Ok(RollUpProgress {
+                    steps,
+                    has_more: true,
+                });
+            }
             let snapshot = partition.sites.request(site, || BeginRewrite).await?;
             let (reader, revision) = snapshot.map_err(|error| partition.site_error(site, error))?;
             let machine = partition.machine.clone();

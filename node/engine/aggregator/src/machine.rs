@@ -1,9 +1,13 @@
 //! The partitions' site machine traits, implemented for `GenerationState`.
 
-use std::any::Any;
+use std::{
+    any::Any,
+    sync::{Arc, Mutex},
+};
 
 use ringtail_analytics::{
     GenerationState, RollUpError, RowError, RuleSetError, SiteHeader, StateError, archived_visits,
+    block::{JoinLimits, join_days},
     check_rollups, roll_up,
 };
 use ringtail_partition::{
@@ -20,9 +24,23 @@ use crate::shared_rules::shared_rules;
 /// The maximum number of days that one background job rolls up, so that it never occupies a thread for long.
 const ROLL_UP_DAYS_MAX: usize = 2;
 
-/// The site machine that builds site states from log entries.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Aggregator;
+/// The site machine that builds site states from log entries. By default it joins no days.
+#[derive(Clone, Default)]
+pub struct Aggregator {
+    may_join_days: Option<Arc<dyn Fn() -> bool + Send + Sync>>,
+    /// A step of joining takes tens of megabytes, so the partitions of a node take turns.
+    joining: Arc<Mutex<()>>,
+}
+
+impl Aggregator {
+    /// Creates a machine that also [joins finished days](join_days), once `may_join_days` returns true.
+    pub fn joining_days(may_join_days: impl Fn() -> bool + Send + Sync + 'static) -> Self {
+        Self {
+            may_join_days: Some(Arc::new(may_join_days)),
+            joining: Arc::default(),
+        }
+    }
+}
 
 impl SiteMachine for Aggregator {
     fn load(
@@ -48,7 +66,17 @@ impl SiteMachine for Aggregator {
             return Ok(Vec::new());
         };
         let (zone, key) = (&header.zone, header.sketch_key);
-        roll_up(rows, zone, hot_from, key, ROLL_UP_DAYS_MAX).map_err(roll_up_error)
+        let writes = roll_up(rows, zone, hot_from, key, ROLL_UP_DAYS_MAX).map_err(roll_up_error)?;
+        if writes.is_empty()
+            && self
+                .may_join_days
+                .as_ref()
+                .is_some_and(|may_join| may_join())
+        {
+            let _turn = self.joining.lock();
+            return join_days(rows, &header, JoinLimits::default()).map_err(SiteMachineError::Read);
+        }
+        Ok(writes)
     }
 
     fn check_rollups(

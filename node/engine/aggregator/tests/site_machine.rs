@@ -106,7 +106,7 @@ fn apply(
 #[test]
 fn checkpointed_state_loads_unchanged() {
     let store = Store::new();
-    let mut state = Aggregator
+    let mut state = Aggregator::default()
         .load(SiteGeneration::first(SITE), b"", &store.reader())
         .unwrap();
     assert_eq!(state.applied(), LogIndex(0));
@@ -126,7 +126,7 @@ fn checkpointed_state_loads_unchanged() {
     assert!(writes.iter().any(|write| write.row == SiteRow::Site));
     store.write(writes);
     assert_eq!(state.dirty_state().dirty_since, None);
-    let mut loaded = Aggregator
+    let mut loaded = Aggregator::default()
         .load(SiteGeneration::first(SITE), b"", &store.reader())
         .unwrap();
     assert_eq!(loaded.applied(), LogIndex(5));
@@ -140,7 +140,7 @@ fn checkpointed_state_loads_unchanged() {
 #[test]
 fn command_returns_no_verdicts_and_advances_the_index() {
     let store = Store::new();
-    let mut state = Aggregator
+    let mut state = Aggregator::default()
         .load(SiteGeneration::first(SITE), b"", &store.reader())
         .unwrap();
     let command = SiteCommand {
@@ -161,7 +161,7 @@ fn command_returns_no_verdicts_and_advances_the_index() {
 #[test]
 fn poisoned_entry_is_skipped_and_counted() {
     let store = Store::new();
-    let mut state = Aggregator
+    let mut state = Aggregator::default()
         .load(SiteGeneration::first(SITE), b"", &store.reader())
         .unwrap();
     state.skip_poisoned(at(2, START));
@@ -176,11 +176,11 @@ fn poisoned_entry_is_skipped_and_counted() {
 #[test]
 fn days_that_left_the_hot_window_are_rolled_up_until_nothing_is_due() {
     let store = Store::new();
-    let mut state = Aggregator
+    let mut state = Aggregator::default()
         .load(SiteGeneration::first(SITE), b"", &store.reader())
         .unwrap();
     assert!(
-        Aggregator
+        Aggregator::default()
             .roll_up(SITE, &store.reader())
             .unwrap()
             .is_empty()
@@ -191,7 +191,9 @@ fn days_that_left_the_hot_window_are_rolled_up_until_nothing_is_due() {
     }
     store.write(state.checkpoint(&store.reader()).unwrap());
     loop {
-        let writes = Aggregator.roll_up(SITE, &store.reader()).unwrap();
+        let writes = Aggregator::default()
+            .roll_up(SITE, &store.reader())
+            .unwrap();
         if writes.is_empty() {
             break;
         }
@@ -210,7 +212,7 @@ fn corrupt_site_row_is_an_error_not_a_panic() {
         row: SiteRow::Site,
         value: Some(vec![2, 2, 3].into()),
     }]);
-    let error = Aggregator
+    let error = Aggregator::default()
         .load(SiteGeneration::first(SITE), b"", &store.reader())
         .err()
         .unwrap();
@@ -219,7 +221,7 @@ fn corrupt_site_row_is_an_error_not_a_panic() {
         row: SiteRow::Site,
         value: Some(vec![77, 2, 3].into()),
     }]);
-    let error = Aggregator
+    let error = Aggregator::default()
         .load(SiteGeneration::first(SITE), b"", &store.reader())
         .err()
         .unwrap();
@@ -243,7 +245,9 @@ fn generation_applies_its_encoded_rules() {
         let store = Store::new();
         let load = || {
             let site = SiteGeneration::first(SITE);
-            Aggregator.load(site, rules, &store.reader()).unwrap()
+            Aggregator::default()
+                .load(site, rules, &store.reader())
+                .unwrap()
         };
         let mut state = load();
         for (position, (visitor, expect)) in visitors.iter().zip(expect).enumerate() {
@@ -271,7 +275,7 @@ fn invalid_rules_are_rejected() {
     let load = |rules: &[u8]| {
         let store = Store::new();
         let site = SiteGeneration::first(SITE);
-        let result = Aggregator.load(site, rules, &store.reader());
+        let result = Aggregator::default().load(site, rules, &store.reader());
         result.err().unwrap()
     };
     assert!(matches!(
@@ -279,4 +283,28 @@ fn invalid_rules_are_rejected() {
         SiteMachineError::Newer { found: 200, .. }
     ));
     assert!(matches!(load(&[1, 2]), SiteMachineError::Damaged { .. }));
+}
+
+#[test]
+fn days_are_joined_only_once_the_ring_allows_it() {
+    let store = Store::new();
+    let mut state = Aggregator::default()
+        .load(SiteGeneration::first(SITE), b"", &store.reader())
+        .unwrap();
+    for index in 1..=201 {
+        let time = START + if index > 200 { 48 * HOUR } else { HOUR };
+        apply(&store, &mut state, index, &batch(index, time), time);
+    }
+    store.write(state.checkpoint(&store.reader()).unwrap());
+    let directory = SiteRow::DayRollup(HourStart(START), 65_536);
+    for (may_join, directories) in [(false, 0), (true, 1)] {
+        for _ in 0..3 {
+            store.write(
+                Aggregator::joining_days(move || may_join)
+                    .roll_up(SITE, &store.reader())
+                    .unwrap(),
+            );
+        }
+        assert_eq!(store.count(directory, directory), directories);
+    }
 }

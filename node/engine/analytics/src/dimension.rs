@@ -92,6 +92,9 @@ impl Dimension {
     /// slot automatically.
     pub const PROPERTY_SLOTS: u8 = 32;
 
+    /// The upper limit of the codes. Rollup rows with higher ones belong to joined days.
+    pub(crate) const CODE_MAX: u32 = u16::MAX as u32;
+
     /// Returns the code under which rollups are stored. Codes never change.
     #[must_use]
     pub const fn code(self) -> u32 {

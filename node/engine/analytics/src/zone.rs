@@ -118,6 +118,15 @@ impl Zone {
         self.instant_of_local(local_day * DAY_MS, at.0)
     }
 
+    /// Returns the start of the local day after that of an instant.
+    #[must_use]
+    pub fn day_end(&self, at: UnixMillis) -> HourStart {
+        // A day and a half after the start is in the next day, whether this day has 23 or 25 hours.
+        self.day_of(UnixMillis(
+            self.day_of(at).0.saturating_add(DAY_MS + DAY_MS / 2),
+        ))
+    }
+
     /// Returns the start of the local month that contains an instant.
     #[must_use]
     pub fn month_of(&self, at: UnixMillis) -> HourStart {

@@ -380,10 +380,9 @@ const fn to_millis(hour: HourStart) -> UnixMillis {
     UnixMillis(hour.0)
 }
 
-/// Returns the end of the day. A day and a half after its start is in the next day, whether the day has 23 or 25 hours.
+/// Returns the end of the day of an hour.
 pub(crate) fn day_end(zone: &Zone, hour: HourStart) -> HourStart {
-    let start = zone.day_of(to_millis(hour));
-    zone.day_of(UnixMillis(start.0 + DAY_MS + DAY_MS / 2))
+    zone.day_end(to_millis(hour))
 }
 
 /// Returns the end of the month. 33 days after its start is always in the next month.

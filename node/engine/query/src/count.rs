@@ -32,9 +32,6 @@ const HOT_EVENTS_FOLDED_MAX: u64 = 2_000;
 /// The cost of folding one hot event, relative to scanning one stored event.
 const FOLD_COST: u64 = 4;
 
-/// Up to this multiple of the events that are counted exactly, a report scans visits if its rollups lack values.
-const ALL_VALUES_EVENTS_FACTOR: u64 = 20;
-
 /// A result row: a time bucket, dimension values and metrics.
 #[derive(Clone, Debug)]
 pub(crate) struct CountedRow {
@@ -83,6 +80,8 @@ pub(crate) struct SpanResult {
     pub(crate) lacks_visits: bool,
     /// True if stored visits lack some values that the query needs.
     pub(crate) lacks_values: bool,
+    /// True if the span is so large that sums were used, although a scan could have given other numbers.
+    pub(crate) replaces_scan: bool,
     /// True if sums have revenue outside the reporting currency. They lack the senders' own exchange rates.
     pub(crate) has_other_currencies: bool,
     /// The numerators and denominators of the rows before sorting. Kept only if the site has imported totals.
@@ -135,19 +134,32 @@ impl SpanResult {
 
         let currency = visits.target_currency(plan);
         let sum = |grain| Self::from_sums(plan, span, grain, cells, currency, None);
+        let events = || cells.events(span.range.start, span.range.end);
+        let may_estimate = |events: u64| !plan.include.exact && events > visits.exact_events_max;
+        let prefers_sums = || events().map(|events| visits.prefers_sums(plan, events));
+        let scan = || visits.count(plan, span, cells);
         let grain = match &span.grain {
             Ok(grain) if !plan.prefers_visits() && !plan.is_imprecise_in_sums() => *grain,
             grain => {
-                return match (visits.count(plan, span)?, grain) {
+                if matches!(grain, Ok(Grain::Hours))
+                    && plan.sums_approximate_scan(span, cells.source)
+                    && prefers_sums().unwrap_or(false)
+                    && let Ok(result) = sum(Grain::Hours)
+                    && !result.has_other_currencies
+                    && !result.has_removed_goal(plan, cells.source)
+                {
+                    return Ok(Self {
+                        replaces_scan: true,
+                        ..result
+                    });
+                }
+                return match (scan()?, grain) {
                     (ScanOutcome::Counted(result), _) => Ok(Arc::unwrap_or_clone(result)),
                     (_, Ok(grain)) => sum(*grain),
                     (ScanOutcome::Unavailable(reason), Err(_)) => Err(reason),
                 };
             }
         };
-        let events = || cells.events(span.range.start, span.range.end);
-        let may_estimate = |events: u64| !plan.include.exact && events > visits.exact_events_max;
-
         // Hot hours have no rollups. If they make up much of the range, folding sums costs more than scanning visits,
         // and the scan may show that the sums would only give an estimate.
         let mut from_visits = None;
@@ -156,7 +168,7 @@ impl SpanResult {
             if hot > HOT_EVENTS_FOLDED_MAX {
                 let events = events()?;
                 if !may_estimate(events) && events / FOLD_COST <= hot {
-                    from_visits = Some(visits.count(plan, span));
+                    from_visits = Some(scan());
                 }
             }
         }
@@ -169,18 +181,34 @@ impl SpanResult {
 
         let from_sums = sum(grain)?;
         // A value is missing from each hour, day or month in which it was not among the most frequent ones.
-        let needs_all_values = from_sums.remainder_values > 0
-            && !may_estimate(events()?.div_ceil(ALL_VALUES_EVENTS_FACTOR));
+        let needs_all_values = from_sums.remainder_values > 0 && !prefers_sums()?;
         if !from_sums.has_other_currencies
             && !needs_all_values
             && (from_sums.errors.iter().all(|error| *error == 0.0) || may_estimate(events()?))
         {
             return Ok(from_sums);
         }
-        match from_visits.unwrap_or_else(|| visits.count(plan, span))? {
+        match from_visits.unwrap_or_else(scan)? {
             ScanOutcome::Counted(result) => Ok(Arc::unwrap_or_clone(result)),
             ScanOutcome::Unavailable(_) => Ok(from_sums),
         }
+    }
+
+    /// Returns whether a row is of a goal that no longer exists. Only sums have such rows.
+    fn has_removed_goal(&self, plan: &QueryPlan, source: &SiteView) -> bool {
+        let ids = Vec::from_iter(
+            source
+                .settings()
+                .goals
+                .iter()
+                .map(|goal| RowValue::Text(goal.id.to_string().into())),
+        );
+        plan.values.iter().any(|value| value.field == Field::Goal)
+            && self
+                .rows
+                .iter()
+                .flat_map(|row| &row.values)
+                .any(|id| !ids.contains(id))
     }
 
     /// Returns the approximate memory usage in bytes.
@@ -210,6 +238,7 @@ impl SpanResult {
             has_expired_days: false,
             lacks_visits: false,
             lacks_values: false,
+            replaces_scan: false,
             has_other_currencies: false,
             tallies: Vec::new(),
             imports: ImportCoverage::default(),

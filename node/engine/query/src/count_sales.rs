@@ -4,15 +4,16 @@
 //! finds those events. Totals and reports by time and item alone need no scan.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet},
     ops::{ControlFlow, Range},
     sync::Arc,
 };
 
-use ringtail_analytics::{HOUR_MS, Sale, Zone, block::IdSet};
+use hashbrown::HashMap;
+use ringtail_analytics::{HOUR_MS, Sale, Zone};
 use ringtail_api_model::Metric;
 use ringtail_proto::{EventItem, HourStart, UnixMillis};
-use ringtail_scan::{Field, Filter, Matcher};
+use ringtail_scan::{Field, Filter, sale_bytes};
 
 use crate::{
     count::{CountedRow, Labeler, RowValue, SpanResult},
@@ -21,6 +22,7 @@ use crate::{
     groups::GroupVisitors,
     metric::Denominators,
     metric_value::MetricValue,
+    order_groups::OrderGroups,
     plan::{QueryPlan, Span},
     sales_metric::{SalesSums, includes_refunds},
 };
@@ -29,21 +31,17 @@ use crate::{
 const GAP_MS_MAX: i64 = 6 * HOUR_MS;
 /// The cost of reading one sale, relative to one filter test of a scan.
 const SALE_COST: usize = 200;
+const SALES_PER_POLL: usize = 64;
 
-/// The number of sales whose events are looked up together. It is below the limit on rows of the fast lane.
-const BATCH_SALES: usize = 16_000;
-
-/// The approximate memory of a row, of one of its buyers, and of a sale or one of its items.
+/// The approximate memory of a row, and of one of its buyers.
 const ROW_BYTES: usize = 1_000;
 const BUYER_BYTES: usize = 16;
-const SALE_BYTES: usize = 300;
 
-/// Receives the bucket of a sale, the sale, and its groups if its event matches.
-type EachSale<'a> =
-    dyn FnMut(usize, &Sale, Option<&[Vec<RowValue>]>) -> Result<(), QueryError> + 'a;
+/// Receives the bucket of a sale, the sale, and the groups among which its event is, if it matches.
+type EachSale<'a> = dyn FnMut(usize, &Sale, Option<&OrderGroups>) -> Result<(), QueryError> + 'a;
 
-/// The values of the dimensions other than items and cycles, by the mark of the order. Grouping by goal can give an order several.
-type Attribution = HashMap<u64, Vec<Vec<RowValue>>>;
+/// The sums of each row, by its bucket and its values.
+type RowSums = HashMap<(usize, Vec<RowValue>), SalesSums>;
 
 /// The sales of one span of a plan.
 pub(crate) struct SalesCounter<'a> {
@@ -130,10 +128,7 @@ impl SalesCounter<'_> {
     }
 
     /// Returns the sums of each row, and records their accuracy in `result`.
-    fn sums(
-        &self,
-        result: &mut SpanResult,
-    ) -> Result<HashMap<(usize, Vec<RowValue>), SalesSums>, QueryError> {
+    fn sums(&self, result: &mut SpanResult) -> Result<RowSums, QueryError> {
         let (item_filter, filter) = self.plan.filters.to_filter().split_items();
         let values = self
             .plan
@@ -159,7 +154,7 @@ impl SalesCounter<'_> {
             self.visits.site.currency.as_ref(),
             self.visits.lane.limits.rows_max,
         );
-        let mut sums: HashMap<_, SalesSums> = HashMap::new();
+        let mut sums = RowSums::new();
         if self.plan.has_expired_sales_totals() {
             let range = self.span.range.start..self.span.range.end;
             for total in self.visits.source.expired_sales(range, self.visits.rows)?.0 {
@@ -178,35 +173,62 @@ impl SalesCounter<'_> {
             .contains(&Metric::Buyers)
             .then(|| self.visits.user_links())
             .transpose()?;
-        let (mut lacks_visits, mut buyers, memory) =
-            (false, 0, self.visits.scans.memory().reservation());
+        let sums_items = self
+            .plan
+            .metrics
+            .iter()
+            .any(|it| matches!(it, Metric::ItemQuantity | Metric::ItemRevenue));
+        let (mut lacks_visits, memory) = (false, self.visits.scans.memory().reservation());
+        // Most sales belong to a known row, so they share one key instead of allocating their own.
+        let mut key = (0, Vec::new());
         self.for_each_attributed_sale(&filter, &fields, result, &mut |bucket, sale, scanned| {
             let summarized = self.visits.summarized_groups(sale, &filter, &fields)?;
             lacks_visits |= summarized.is_some() && filter.tests_other_events();
-            for group in summarized.as_deref().or(scanned).unwrap_or(&unattributed) {
-                let mut rows: BTreeMap<Vec<RowValue>, Vec<&EventItem>> = BTreeMap::new();
-                if needs_item {
-                    let is_match =
-                        |item: &&EventItem| item_filter.matches_item(&|field| field.of(item));
-                    for item in sale.items.iter().filter(is_match) {
-                        rows.entry(self.row_values(group, sale, Some(item)))
-                            .or_default()
-                            .push(item);
+            let mut add = |key: &(usize, Vec<RowValue>),
+                           items: &mut dyn Iterator<Item = &EventItem>| {
+                let row = match sums.get_mut(key) {
+                    Some(row) => row,
+                    None => {
+                        memory.grow(ROW_BYTES)?;
+                        sums.entry(key.clone()).or_default()
                     }
-                } else {
-                    rows.insert(
-                        self.row_values(group, sale, None),
-                        sale.items.iter().collect(),
-                    );
+                };
+                row.add(sale, items, currency);
+                let buyer = links.as_ref().and_then(|links| links.buyer(sale));
+                memory.grow(
+                    usize::from(buyer.is_some_and(|buyer| row.buyers.insert(buyer))) * BUYER_BYTES,
+                )
+            };
+            let mut scanned = scanned
+                .filter(|_| summarized.is_none())
+                .into_iter()
+                .flat_map(|it| it.of(sale))
+                .peekable();
+            let others = summarized
+                .as_ref()
+                .or(scanned.peek().is_none().then_some(&unattributed));
+            for group in scanned.chain(others.into_iter().flatten().map(Vec::as_slice)) {
+                if !needs_item {
+                    key.0 = bucket;
+                    key.1.clear();
+                    key.1.extend(self.row_values(group, sale, None));
+                    add(&key, &mut sale.items.iter().filter(|_| sums_items))?;
+                    continue;
+                }
+                let mut rows: BTreeMap<Vec<RowValue>, Vec<&EventItem>> = BTreeMap::new();
+                for item in sale
+                    .items
+                    .iter()
+                    .filter(|item| item_filter.matches_item(&|field| field.of(item)))
+                {
+                    rows.entry(self.row_values(group, sale, Some(item)).collect())
+                        .or_default()
+                        .push(item);
                 }
                 for (values, items) in rows {
-                    let row = sums.entry((bucket, values)).or_default();
-                    row.add(sale, &items, currency);
-                    let buyer = links.as_ref().and_then(|links| links.buyer(sale));
-                    buyers += usize::from(buyer.is_some_and(|buyer| row.buyers.insert(buyer)));
+                    add(&(bucket, values), &mut items.into_iter())?;
                 }
             }
-            memory.resize(sums.len() * ROW_BYTES + buyers * BUYER_BYTES)?;
             if sums.len() > rows_max {
                 Err(QueryError::TooManyRows(rows_max))
             } else {
@@ -224,18 +246,16 @@ impl SalesCounter<'_> {
         of_event: &[RowValue],
         sale: &Sale,
         item: Option<&EventItem>,
-    ) -> Vec<RowValue> {
+    ) -> impl Iterator<Item = RowValue> {
         let (zone, mut of_event) = (self.visits.source.zone(), of_event.iter().cloned());
-        let values =
-            self.plan
-                .values
-                .iter()
-                .filter_map(|value| match (value.cycle, &value.field) {
-                    (Some(cycle), _) => Some(RowValue::Text(cycle.value(zone, sale.time))),
-                    (None, Field::Item(field)) => Some(RowValue::Text(field.of(item?).into())),
-                    (None, _) => of_event.next(),
-                });
-        values.collect()
+        self.plan
+            .values
+            .iter()
+            .filter_map(move |value| match (value.cycle, &value.field) {
+                (Some(cycle), _) => Some(RowValue::Text(cycle.value(zone, sale.time))),
+                (None, Field::Item(field)) => Some(RowValue::Text(field.of(item?).into())),
+                (None, _) => of_event.next(),
+            })
     }
 
     /// Calls `each` with the bucket of every order, and of every refund if a metric needs refunds.
@@ -254,7 +274,7 @@ impl SalesCounter<'_> {
             budget = budget
                 .checked_sub(SALE_COST)
                 .ok_or(QueryError::TooManyEvents)?;
-            if visits.poll() {
+            if (budget / SALE_COST).is_multiple_of(SALES_PER_POLL) && visits.poll() {
                 return Err(QueryError::TimedOut);
             }
             let bucket = buckets.partition_point(|bucket| bucket.end <= sale.time);
@@ -265,16 +285,17 @@ impl SalesCounter<'_> {
                 _ => Ok(()),
             }
         };
-        let (range, mut outcome) = ((self.span.range.start, self.span.range.end), Ok(()));
+        let (range, mut outcome) = (self.span.range.start..self.span.range.end, Ok(()));
         visits
-            .source
-            .for_each_sale(range, visits.rows, &mut |sale| {
+            .scan_source()
+            .for_each_sale(range, &mut |sale| {
                 outcome = visit(sale);
                 match outcome {
                     Ok(()) => ControlFlow::Continue(()),
                     Err(_) => ControlFlow::Break(()),
                 }
-            })?;
+            })
+            .map_err(|error| visits.scan_error(error))?;
         outcome
     }
 
@@ -290,84 +311,40 @@ impl SalesCounter<'_> {
             return self.for_each_sale(&mut |bucket, sale| each(bucket, sale, None));
         }
 
-        let mut flush = |batch: &mut Vec<(usize, Sale)>| {
-            let attribution = self.attribute(batch, filter, fields, result)?;
-            batch.drain(..).try_for_each(|(bucket, sale)| {
-                let groups = sale.origin.and_then(|origin| attribution.get(&origin.mark));
-                each(bucket, &sale, groups.map(Vec::as_slice))
-            })
-        };
-        let (mut batch, memory) = (Vec::new(), self.visits.scans.memory().reservation());
-        self.for_each_sale(&mut |bucket, sale| {
-            if batch.is_empty() {
-                memory.shrink_to(0);
-            }
-            memory.grow((1 + sale.items.len()) * SALE_BYTES)?;
-            batch.push((bucket, sale.clone()));
-            if batch.len() < BATCH_SALES {
-                Ok(())
-            } else {
-                flush(&mut batch)
-            }
-        })?;
-        flush(&mut batch)
-    }
-
-    /// Finds the events of some sales that match the filter.
-    fn attribute(
-        &self,
-        sales: &[(usize, Sale)],
-        filter: &Filter,
-        fields: &[Field],
-        result: &mut SpanResult,
-    ) -> Result<Attribution, QueryError> {
-        let (zone, origins) = (
+        let (span, zone) = (
+            self.span.range.start..self.span.range.end,
             self.visits.source.zone(),
-            sales.iter().filter_map(|(_, sale)| sale.origin),
         );
-        let ranges = hour_ranges(
-            zone,
-            origins
-                .clone()
-                .map(|origin| zone.hour_of(origin.time))
-                .collect(),
-        );
-        let scanner = self.visits.value_scanner(if self.plan.needs_history() {
-            &ranges
-        } else {
-            &[]
-        })?;
-        let marks: IdSet<u64> = origins.map(|origin| origin.mark).collect();
-        let is_wanted =
-            Matcher::new(move |mark| mark.parse::<u64>().is_ok_and(|mark| marks.contains(&mark)));
-        let filter = Filter::All(vec![
-            Filter::Value(Field::OrderMark, is_wanted),
-            filter.clone(),
-        ]);
-        let (fields, mut attribution, mut overflow_events) = (
-            [fields, &[Field::OrderMark]].concat(),
-            Attribution::new(),
-            0,
-        );
-        for range in ranges {
-            let found = scanner.group(filter.clone(), &fields, range)?;
-            overflow_events += found.unlisted_events;
-            // Several batches can read the same hours.
-            result.overflow_events = result.overflow_events.max(overflow_events);
-            result.lacks_values |= found.lacks_values;
-            for mut row in found.rows {
-                if let Some(mark) = row
-                    .values
-                    .pop()
-                    .flatten()
-                    .and_then(|mark| mark.parse().ok())
-                {
-                    let values = row.values.into_iter().map(RowValue::from).collect();
-                    attribution.entry(mark).or_default().push(values);
+        let mut find = |ranges: &[Range<UnixMillis>]| {
+            let groups = OrderGroups::find(self.visits, filter, fields, ranges)?;
+            // An hour at the edge of the span can be read twice.
+            result.overflow_events = result.overflow_events.max(groups.unlisted_events);
+            result.lacks_values |= groups.lacks_values;
+            Ok::<_, QueryError>(groups)
+        };
+        // Few sales have their event outside the span. Most of them refund earlier orders.
+        let (mut in_span, mut outside, memory) =
+            (None, Vec::new(), self.visits.scans.memory().reservation());
+        self.for_each_sale(&mut |bucket, sale| match sale.origin {
+            None => each(bucket, sale, None),
+            Some(origin) if span.contains(&origin.time) => {
+                if in_span.is_none() {
+                    in_span = Some(find(std::slice::from_ref(&span))?);
                 }
+                each(bucket, sale, in_span.as_ref())
             }
-        }
-        Ok(attribution)
+            Some(origin) => {
+                outside.push((zone.hour_of(origin.time), bucket, sale.clone()));
+                Ok(memory.grow(sale_bytes(sale))?)
+            }
+        })?;
+        let groups = find(&hour_ranges(
+            zone,
+            outside.iter().map(|(hour, ..)| *hour).collect(),
+        ))?;
+        outside
+            .iter()
+            .try_for_each(|(_, bucket, sale)| each(*bucket, sale, Some(&groups)))
     }
 
     /// Returns ranges that contain the events of the span's orders, including earlier orders that it refunds. Also calls

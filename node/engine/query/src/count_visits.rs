@@ -1,31 +1,32 @@
 //! Computes result rows by scanning a site's visits event by event. Supports any filter, dimension combination and
 //! range.
 
-use std::{collections::HashMap, ops::Range, sync::Arc};
+use std::{ops::Range, sync::Arc};
 
-use ringtail_analytics::{DAY_MS, Precision, ReportingCurrency, SEGMENT_HITS_MAX, SiteView};
-use ringtail_api_model::Metric;
+use ringtail_analytics::{ReportingCurrency, SiteView};
 use ringtail_proto::{RowReader, UnixMillis};
 use ringtail_scan::{
-    Field, Filter, Matcher, Measure, People, RevenueConverter, RunOnThreads, Scan, ScanCache,
-    ScanError, ScanLimits, ScanQuery, ScanResult, ScanSource, UserLinks,
+    Field, Filter, Measure, People, RevenueConverter, RunOnThreads, Scan, ScanCache, ScanError,
+    ScanLimits, ScanQuery, ScanResult, ScanSource, UserLinks,
 };
 
 use crate::{
-    count::{Labeler, RowValue, SpanResult},
-    dimension::{Cycle, ValueDimension},
+    cells::CellReader,
+    count::SpanResult,
     engine::Attempt,
-    error::{QueryError, invalid},
-    groups::GroupVisitors,
+    error::QueryError,
     lane::ScanLane,
-    metric::{Denominators, MetricInputs, VisitorCount, measures},
+    metric::measures,
     plan::{QueryPlan, Span},
     result_cache::ResultCache,
     source::SiteInfo,
+    span_scan::SpanScan,
 };
 
-/// A query by a cycle holds a list of all hours in its range, so the range is limited.
-const CYCLE_YEARS_MAX: i64 = 50;
+/// A span with more events is scanned in the slow lane.
+const FAST_EVENTS_MAX: u64 = 1_500_000;
+/// Up to this multiple of the events that are counted exactly, a report scans visits if its sums lack values or precision.
+const SCANNED_EVENTS_FACTOR: u64 = 20;
 
 /// Counts spans by scanning visits.
 pub(crate) struct VisitCounter<'a> {
@@ -55,10 +56,30 @@ pub(crate) enum ScanOutcome {
 
 impl VisitCounter<'_> {
     /// Counts a span, or returns the cached result if the data has not changed since the same query ran.
-    pub(crate) fn count(&self, plan: &QueryPlan, span: &Span) -> Result<ScanOutcome, QueryError> {
+    pub(crate) fn count(
+        &self,
+        plan: &QueryPlan,
+        span: &Span,
+        cells: &CellReader<'_>,
+    ) -> Result<ScanOutcome, QueryError> {
         self.results.get_or_count(self.cache_key(plan, span), || {
-            self.count_uncached(plan, span)
+            // A scan does not need the rollups, so their damage must not stop it.
+            let events = cells
+                .events(span.range.start, span.range.end)
+                .unwrap_or_default();
+            // The fast lane would give up after most of the work.
+            if self.attempt == Attempt::Fast && events > FAST_EVENTS_MAX {
+                return Err(QueryError::TooManyEvents);
+            }
+            let has_sums =
+                self.prefers_sums(plan, events) && span.range.is_hour_aligned(self.source.zone());
+            self.count_uncached(plan, span, has_sums.then_some(cells))
         })
+    }
+
+    /// Returns whether a span has so many events that sums are used even if they lack values or precision.
+    pub(crate) const fn prefers_sums(&self, plan: &QueryPlan, events: u64) -> bool {
+        !plan.include.exact && events.div_ceil(SCANNED_EVENTS_FACTOR) > self.exact_events_max
     }
 
     /// Returns a key that identifies the query and the version of the data that a scan of the span reads.
@@ -81,14 +102,19 @@ impl VisitCounter<'_> {
             plan.filters.requested,
             plan.values,
             plan.metrics,
-            plan.rounding(),
+            (plan.rounding(), plan.include.exact),
             plan.imports.is_empty(),
             self.source.settings().goals,
             span.buckets,
         )
     }
 
-    fn count_uncached(&self, plan: &QueryPlan, span: &Span) -> Result<ScanOutcome, QueryError> {
+    fn count_uncached(
+        &self,
+        plan: &QueryPlan,
+        span: &Span,
+        sums: Option<&CellReader<'_>>,
+    ) -> Result<ScanOutcome, QueryError> {
         let _permit = self.lane.acquire(self.site.id, self.is_cancelled)?;
         let scanner = self.scanner(plan, &span.range.millis());
         match scanner.and_then(|scanner| {
@@ -97,6 +123,7 @@ impl VisitCounter<'_> {
                 plan,
                 span,
                 scanner,
+                sums,
             }
             .run()
         }) {
@@ -128,8 +155,11 @@ impl VisitCounter<'_> {
         range: &Range<i64>,
     ) -> Result<Option<Arc<RevenueConverter>>, QueryError> {
         let load =
-            |target| RevenueConverter::load(self.source, range, self.rows, target).map(Arc::new);
-        Ok(self.target_currency(plan).map(load).transpose()?)
+            |target| RevenueConverter::load(&self.scan_source(), range, target).map(Arc::new);
+        self.target_currency(plan)
+            .map(load)
+            .transpose()
+            .map_err(|error| self.scan_error(error))
     }
 
     /// Returns the rows of the part of a span from a time on, or `None` if its visits cannot answer the query.
@@ -240,7 +270,7 @@ impl VisitCounter<'_> {
         })
     }
 
-    fn scan_query(
+    pub(crate) fn scan_query(
         &self,
         filter: Filter,
         by: &[Field],
@@ -290,7 +320,27 @@ impl Scanner<'_> {
         )
     }
 
-    fn run(&self, query: &ScanQuery, merged_into: &[u32]) -> Result<ScanResult, QueryError> {
+    /// Like [`Self::group`], for the events that represent orders. Each row lists the marks of its orders.
+    pub(crate) fn group_orders(
+        &self,
+        filter: &Filter,
+        by: &[Field],
+        range: Range<UnixMillis>,
+    ) -> Result<ScanResult, QueryError> {
+        let filter = Filter::All(vec![Filter::orders(), filter.clone()]);
+        self.run(
+            &self
+                .counter
+                .scan_query(filter, by, vec![range], vec![Measure::OrderMarks]),
+            &[],
+        )
+    }
+
+    pub(crate) fn run(
+        &self,
+        query: &ScanQuery,
+        merged_into: &[u32],
+    ) -> Result<ScanResult, QueryError> {
         let scan = Scan {
             query,
             people: self.people.as_ref(),
@@ -298,17 +348,54 @@ impl Scanner<'_> {
             merged_into,
             counts_visitors: self.counts_visitors,
         };
-        scan.run(&self.source)
-            .map_err(|error| self.counter.scan_error(error))
+        if query.measures.is_empty()
+            && let Some(counts) = self.cached_counts(query)
+        {
+            return Ok(counts);
+        }
+        let result = scan
+            .run(&self.source)
+            .map_err(|error| self.counter.scan_error(error))?;
+        if let Some(key) = self
+            .counts_key(query)
+            .filter(|_| self.counts_visitors && !query.measures.contains(&Measure::WebVitals))
+        {
+            self.counter.results.insert_counts(key, &result);
+        }
+        Ok(result)
     }
-}
 
-/// The scan of one span of a plan.
-struct SpanScan<'a> {
-    counter: &'a VisitCounter<'a>,
-    plan: &'a QueryPlan,
-    span: &'a Span,
-    scanner: Scanner<'a>,
+    /// Returns the counts of a scan with the same filter, groups and range, if they are cached.
+    pub(crate) fn cached_counts(&self, query: &ScanQuery) -> Option<ScanResult> {
+        self.counter.results.counts(&self.counts_key(query)?)
+    }
+
+    /// Returns a key for the counts of a scan with one bucket. They do not depend on its measures.
+    fn counts_key(&self, query: &ScanQuery) -> Option<String> {
+        let ([range], VisitCounter { site, source, .. }) = (query.buckets.as_slice(), self.counter)
+        else {
+            return None;
+        };
+        let needs_history = query.group_by.iter().any(Field::is_history_field)
+            || query.filter.uses_field(Field::is_history_field);
+        let version = source.version(
+            if needs_history {
+                UnixMillis(i64::MIN)
+            } else {
+                range.start
+            },
+            range.end,
+        );
+        let ledger = needs_history.then(|| source.ledger_version());
+        Some(format!(
+            "counts {:?} {:?} {version:?} {ledger:?} {range:?} {} {:?} {:?}",
+            site.id,
+            site.generation,
+            query.filter.key()?,
+            query.group_by,
+            query.goals
+        ))
+    }
 }
 
 /// Returns true for goals, properties and revenue, which select the visitors who converted rather than those who could
@@ -320,218 +407,8 @@ pub(crate) const fn is_conversion_field(field: &Field) -> bool {
     )
 }
 
-impl SpanScan<'_> {
-    fn run(&self) -> Result<ScanOutcome, QueryError> {
-        let plan = self.plan;
-        let fields: Vec<Field> = plan
-            .values
-            .iter()
-            .map(|value| value.field.clone())
-            .collect();
-        let metrics = plan.metrics.iter().flat_map(|metric| measures(*metric));
-        let measures = metrics.copied().collect();
-        let filter = plan.filters.to_filter();
-        let scan_result = self.scan_buckets(filter, &Vec::from_iter(&plan.values), measures)?;
-        if let Some(hour) = scan_result.last_unlisted_hour {
-            let zone = self.counter.source.zone();
-            let first = plan.calendar.rfc3339(UnixMillis(zone.hour_end(hour).0));
-            let error = only_totals(&format!("events before {first}"), "from that time on");
-            return Ok(ScanOutcome::Unavailable(error));
-        }
-        let range_shares = Denominators {
-            range: self.visitors(Metric::Percentage, || plan.filters.to_filter())?,
-            converting: self.visitors(Metric::ConversionRate, || {
-                self.potential_converters(&is_conversion_field)
-            })?,
-            group: VisitorCount::default(),
-        };
-        let groups = self.groups(&fields)?;
-        let labeler = Labeler::new(plan, self.counter.source);
-        let mut result = SpanResult::empty(plan, range_shares, groups);
-        result.overflow_events = scan_result.unlisted_events;
-        result.lacks_values = scan_result.lacks_values;
-        result.exceeds_exact_sums = exceeds_exact_sums(&scan_result, &range_shares);
-        for row in scan_result.rows {
-            if self.counter.poll() {
-                return Err(QueryError::TimedOut);
-            }
-            let values = row.values.into_iter().map(RowValue::from);
-            let inputs = MetricInputs {
-                cell: &row.cell,
-                capped_visitors: VisitorCount::exact(row.visitors),
-                entry_visits: row.bounce_base_visits,
-                visits_with_engagement: row.engaged_time_visits,
-                users: row.users,
-                vitals: row.vitals.into_p75(),
-            };
-            result.add(&labeler, row.bucket, values.collect(), inputs)?;
-        }
-        result.add_missing_total(plan);
-        Ok(ScanOutcome::Counted(Arc::new(result)))
-    }
-
-    /// Returns the visitors of the whole range if the plan includes `metric`.
-    fn visitors(
-        &self,
-        metric: Metric,
-        filter: impl FnOnce() -> Filter,
-    ) -> Result<VisitorCount, QueryError> {
-        // A site without goals has no rows by goal, except from imported totals.
-        let has_no_rows = self.counter.source.settings().goals.is_empty()
-            && self.plan.imports.is_empty()
-            && self
-                .plan
-                .values
-                .iter()
-                .any(|value| value.field == Field::Goal);
-        if has_no_rows || !self.plan.metrics.contains(&metric) {
-            return Ok(VisitorCount::default());
-        }
-        let range = self.span.range.start..self.span.range.end;
-        let scan_result = self.scanner.group(filter(), &[], range)?;
-        let total = scan_result.rows.first().map_or(0, |row| row.visitors);
-        Ok(VisitorCount::exact(total))
-    }
-
-    /// Returns the filter for the visitors who could have converted, given the fields that describe the conversion.
-    fn potential_converters(&self, describes_conversion: &dyn Fn(&Field) -> bool) -> Filter {
-        let mut values = self.plan.values.iter();
-        let is_by_goal = values.any(|value| value.field == Field::Goal);
-        self.plan
-            .filters
-            .without_conversions(describes_conversion, is_by_goal)
-    }
-
-    /// Returns the number of visitors in each row's group, if the plan includes the group conversion rate.
-    fn groups(&self, fields: &[Field]) -> Result<GroupVisitors, QueryError> {
-        if !self.plan.metrics.contains(&Metric::GroupConversionRate) {
-            return Ok(GroupVisitors::default());
-        }
-        let properties = self.grouping_properties(fields)?;
-        let describes_conversion =
-            |field: &Field| is_conversion_field(field) && !properties.contains(field);
-        let is_grouping = |field: &Field| !describes_conversion(field);
-        let values = self.plan.values.iter();
-        let group_by = Vec::from_iter(values.filter(|value| is_grouping(&value.field)));
-        let filter = self.potential_converters(&describes_conversion);
-        let scan_result = self.scan_buckets(filter, &group_by, Vec::new())?;
-        let visitors = scan_result.rows.into_iter().map(|row| {
-            let values = row.values.into_iter().map(RowValue::from).collect();
-            ((row.bucket, values), row.visitors)
-        });
-        Ok(GroupVisitors {
-            is_grouping: fields.iter().map(is_grouping).collect(),
-            visitors: visitors.collect(),
-        })
-    }
-
-    /// Returns the properties of the query that also occur on events that are not conversions, such as the variant of an
-    /// A/B test. The other properties only describe conversions.
-    fn grouping_properties(&self, fields: &[Field]) -> Result<Vec<Field>, QueryError> {
-        let filters = &self.plan.filters;
-        let mut properties = fields.to_vec();
-        properties.extend(filters.event_fields());
-        properties.retain(|field| matches!(field, Field::Property(_)));
-        if properties.is_empty() {
-            return Ok(properties);
-        }
-        let has_property = |field: &Field| Filter::Value(field.clone(), Matcher::new(|_| true));
-        let filter = Filter::All(vec![
-            Filter::Any(properties.iter().map(has_property).collect()),
-            Filter::Not(Box::new(filters.goal_filter())),
-        ]);
-        let range = self.span.range.start..self.span.range.end;
-        let scan_result = self.scanner.group(filter, &[Field::PropertyName], range)?;
-        let rows = scan_result.rows.into_iter();
-        let names = rows.filter(|row| row.cell.events > 0);
-        let found = names.filter_map(|row| row.values.into_iter().next().flatten());
-        let found = found.map(Field::Property);
-        Ok(found.filter(|field| properties.contains(field)).collect())
-    }
-
-    /// Returns a row for each bucket of the span and each combination of the dimensions' values.
-    fn scan_buckets(
-        &self,
-        filter: Filter,
-        by: &[&ValueDimension],
-        measures: Vec<Measure>,
-    ) -> Result<ScanResult, QueryError> {
-        let (counter, buckets) = (self.counter, &self.span.buckets);
-        let cycles: Vec<Cycle> = by.iter().filter_map(|value| value.cycle).collect();
-        let fields = by.iter().filter(|value| value.cycle.is_none());
-        let fields: Vec<Field> = fields.map(|value| value.field.clone()).collect();
-        if cycles.is_empty() {
-            let buckets = buckets.iter().map(|bucket| bucket.start..bucket.end);
-            return self.scanner.run(
-                &counter.scan_query(filter, &fields, buckets.collect(), measures),
-                &[],
-            );
-        }
-        let (hours, merged_into) = self.recurring_hours(&cycles)?;
-        let query = counter.scan_query(filter, &fields, hours, measures);
-        let mut result = self.scanner.run(&query, &merged_into)?;
-        for row in &mut result.rows {
-            let start = query
-                .buckets
-                .get(row.bucket)
-                .expect("each row belongs to a bucket of its scan")
-                .start;
-            row.bucket = buckets.partition_point(|bucket| bucket.end <= start);
-            let mut of_fields = std::mem::take(&mut row.values).into_iter();
-            row.values.extend(by.iter().map(|value| match value.cycle {
-                Some(cycle) => Some(cycle.value(counter.source.zone(), start)),
-                None => of_fields.next().flatten(),
-            }));
-        }
-        Ok(result)
-    }
-
-    /// Splits the span's buckets into local hours. For each hour, also returns the index of the first hour in the same
-    /// bucket that has the same position in all cycles.
-    fn recurring_hours(
-        &self,
-        cycles: &[Cycle],
-    ) -> Result<(Vec<Range<UnixMillis>>, Vec<u32>), QueryError> {
-        let (zone, range) = (self.counter.source.zone(), self.span.range);
-        if range.end.0 - range.start.0 > CYCLE_YEARS_MAX * 366 * DAY_MS {
-            return invalid(format!(
-                "a report by weekday or hour of day can cover at most {CYCLE_YEARS_MAX} years; narrow the range"
-            ));
-        }
-        let (mut hours, mut merged_into) = (Vec::new(), Vec::new());
-        for bucket in &self.span.buckets {
-            let mut first_hours = HashMap::new();
-            for hour in zone.hours(bucket.start, UnixMillis(bucket.end.0 - 1)) {
-                let start = UnixMillis(hour.0).max(bucket.start);
-                let positions =
-                    Vec::from_iter(cycles.iter().map(|cycle| cycle.position(zone, start)));
-                merged_into.push(*first_hours.entry(positions).or_insert(hours.len() as u32));
-                hours.push(start..zone.hour_end(hour).min(bucket.end));
-            }
-        }
-        Ok((hours, merged_into))
-    }
-}
-
-/// Returns true if the sums for the same query would hold a sketch instead of an exact visitor count.
-fn exceeds_exact_sums(scan_result: &ScanResult, denominators: &Denominators) -> bool {
-    let exact_max = |precision: Precision| precision.exact_hashes_max() as u64;
-    // A cap may have moved some visitors of a value into the remainder. One of the two then holds at least half of
-    // them.
-    let is_capped = scan_result.rows.len() > SEGMENT_HITS_MAX || scan_result.unlisted_events > 0;
-    let value_visitors_max = exact_max(Precision::Value) * (1 + u64::from(is_capped));
-    let range_visitors = denominators.range.count.max(denominators.converting.count);
-    scan_result.rows.iter().any(|row| {
-        if row.values.is_empty() {
-            row.visitors.max(range_visitors) > exact_max(Precision::Total)
-        } else {
-            row.visitors > value_visitors_max || range_visitors > exact_max(Precision::Total)
-        }
-    })
-}
-
 /// Returns the error for `events` that predate event lists. `alternative` names the range to query instead.
-fn only_totals(events: &str, alternative: &str) -> QueryError {
+pub(crate) fn only_totals(events: &str, alternative: &str) -> QueryError {
     QueryError::Invalid(format!(
         "{events} were stored only as totals; query {alternative}, or wait for the backfill from the archive \
          (`ringtail status` shows its progress)"

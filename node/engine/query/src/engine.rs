@@ -78,7 +78,7 @@ impl ReportEngine {
         Self {
             exact_events_max: 500_000,
             window_bytes: (query_bytes_max / 8 / slow.limits.threads.max(2)).min(WINDOW_BYTES_MAX),
-            ids_bytes_max: query_bytes_max / 5 * 2,
+            ids_bytes_max: query_bytes_max / 5 * 3,
             tables: TableCache::new(cache_bytes_max as u64 / 4),
             patterns: scans.memory().child(query_bytes_max / 2),
             scans,

@@ -61,7 +61,6 @@ impl Filters {
         }
         Ok(Self {
             all,
-
             conditions: parser.conditions,
             requested: filters.to_vec(),
             single: parser.single_value(filters),
@@ -105,7 +104,7 @@ impl Filters {
         Filter::All(goal_filters.cloned().collect())
     }
 
-    /// Returns the combined filter without the conditions that select conversions.
+    /// Returns the filters without the conditions that select conversions.
     ///
     /// A goal in `has_done` is the conversion only if the query has no other goal filter and is not grouped by goal.
     /// Otherwise it is an earlier step that all potential converters have taken.
@@ -113,7 +112,7 @@ impl Filters {
         &self,
         describes_conversion: &dyn Fn(&Field) -> bool,
         is_by_goal: bool,
-    ) -> Filter {
+    ) -> Vec<Filter> {
         let has_other_goal = is_by_goal || self.tests_field(&is_goal);
         let selects_conversions = |filter: &Filter| {
             filter.uses_field_directly(describes_conversion)
@@ -121,7 +120,7 @@ impl Filters {
         };
         let all = self.all.iter();
         let kept = all.filter(|filter| !selects_conversions(filter));
-        Filter::All(kept.cloned().collect())
+        kept.cloned().collect()
     }
 }
 
@@ -318,7 +317,7 @@ impl<'a> FilterParser<'a> {
         let matches_none = predicate("");
         let is_exact = pattern.comparison == Comparison::Is;
         let field = dimension.field;
-        let has_value = || Filter::Value(field.clone(), Matcher::new(|_| true));
+        let has_value = || Filter::Value(field.clone(), Matcher::new(|_| true).with_key("any"));
         let matching = if is_exact
             || pattern.comparison == Comparison::Contains && pattern.values.len() == 1
         {
@@ -327,6 +326,10 @@ impl<'a> FilterParser<'a> {
             Matcher::slow(move |value| predicate(value))
                 .with_memory(PATTERN_MEMORY_FACTOR * pattern_bytes)
         };
+        let matching = matching.with_key(&format!(
+            "{condition:?} {:?}",
+            (field == Field::Goal).then_some(self.goals)
+        ));
         let matches = if field == SCREEN && is_exact {
             screen_or_device(matching)
         } else {
@@ -353,7 +356,10 @@ impl<'a> FilterParser<'a> {
 /// Matches the screen class, or the device class if the screen's width is unknown. Both classes have the same names,
 /// and Plausible treats them as one dimension.
 fn screen_or_device(matcher: Matcher) -> Filter {
-    let has_screen = Filter::Value(SCREEN, Matcher::new(|screen| !screen.is_empty()));
+    let has_screen = Filter::Value(
+        SCREEN,
+        Matcher::new(|screen| !screen.is_empty()).with_key("not empty"),
+    );
     let device = Filter::Value(Field::Dimension(Dimension::Device), matcher.clone());
     Filter::Any(vec![
         Filter::Value(SCREEN, matcher),

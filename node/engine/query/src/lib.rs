@@ -32,6 +32,7 @@ mod metric;
 mod metric_value;
 mod order;
 mod order_attributes;
+mod order_groups;
 mod paired_buckets;
 mod period;
 mod plan;
@@ -45,6 +46,7 @@ mod sales_metric;
 mod segments;
 mod shift;
 mod source;
+mod span_scan;
 mod stats_v1;
 mod unicode;
 

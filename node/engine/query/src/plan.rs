@@ -124,6 +124,22 @@ impl QueryPlan {
             .any(|metric| stored_sums(*metric) == StoredSums::Imprecise)
     }
 
+    /// Returns true if the sums of a span give nearly the result of a scan. The sums of a goal begin with its creation.
+    pub(crate) fn sums_approximate_scan(&self, span: &Span, source: &SiteView) -> bool {
+        let has_all_goals = source
+            .settings()
+            .goals
+            .iter()
+            .all(|goal| goal.since <= span.range.start);
+        self.filters.is_empty()
+            && (has_all_goals || !self.metrics.contains(&Metric::EngagedVisits))
+            && self.values.iter().all(|value| match value.field {
+                Field::Dimension(_) => true,
+                Field::Goal => has_all_goals,
+                _ => false,
+            })
+    }
+
     pub(crate) fn has_sales(&self) -> bool {
         self.metrics.iter().any(|metric| metric.is_sales_metric())
     }

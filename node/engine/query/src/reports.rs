@@ -1,6 +1,6 @@
 //! Computes the response of a report from a request and a site's state.
 
-use std::collections::HashMap;
+use hashbrown::HashMap;
 
 use ringtail_analytics::{SiteView, TotalsCatalog};
 use ringtail_api_model::{
@@ -37,6 +37,8 @@ const STALE_NOTE: &str = "no node with the site's latest events could be reached
 const OVERFLOW_NOTE: &str = "for visits with more than 1,000 events in an hour, filters and combined dimensions only see the orders and the first 1,000";
 /// Added when the rows come from rollups that lack some values.
 const REMAINDER_NOTE: &str = "the rows come from totals with the 1,000 most frequent values of each hour, day or month, so a row lacks the events of the periods in which its value was rarer";
+/// Added when sums have replaced a scan, because the period is large.
+const TOTALS_NOTE: &str = "the period is large, so goals, engaged visits and the time on page come from stored totals, which can differ from a scan; set include.exact for exact numbers";
 /// Added when a filter on whole visits meets refunds of orders whose visits have expired.
 const EXPIRED_ORDERS_NOTE: &str = "for refunds of orders before expired_before, has_done sees only the order and not the other events of its visit";
 /// Added when stored visits lack some values.
@@ -268,6 +270,8 @@ impl ResponseBuilder<'_> {
         let lacks_values = results().any(|result| result.lacks_values);
         notes.extend(has_remainder.then_some(REMAINDER_NOTE));
         notes.extend(lacks_values.then_some(FOLDED_NOTE));
+        let replaces_scan = results().any(|result| result.replaces_scan);
+        notes.extend(replaces_scan.then_some(TOTALS_NOTE));
         let has_time_labels = plan.include.time_labels && plan.interval.is_some();
         let mut meta = StatsMetadata {
             index: self.position.index.0,
@@ -285,7 +289,7 @@ impl ResponseBuilder<'_> {
             pending_late: source.pending_late() as u64,
             is_exact: approximate.is_empty()
                 && overflow_events.is_none()
-                && !(lacks_visits || has_remainder || lacks_values),
+                && !(lacks_visits || has_remainder || lacks_values || replaces_scan),
             expired_before: expired_before(source).map(|at| plan.calendar.rfc3339(at)),
             unlisted_events: overflow_events,
             approximate,

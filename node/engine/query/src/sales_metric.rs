@@ -46,11 +46,11 @@ impl SalesSums {
     pub(crate) fn add(
         &mut self,
         sale: &Sale,
-        items: &[&EventItem],
+        items: &mut dyn Iterator<Item = &EventItem>,
         currency: Option<&ReportingCurrency>,
     ) {
         self.add_sum(SalesKind::of(sale), 1, sale.reported_amount(currency));
-        for item in items.iter().filter(|_| !sale.is_refund) {
+        for item in items.filter(|_| !sale.is_refund) {
             self.add_sum(
                 SalesKind::Items,
                 item.quantity.into(),

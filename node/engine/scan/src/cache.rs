@@ -4,7 +4,6 @@
 
 use std::{any::Any, cell::Cell, ops::Range, sync::Arc, time::Duration};
 
-use bytes::Bytes;
 use quick_cache::{
     DefaultHashBuilder, OptionsBuilder, Weighter,
     sync::{Cache, DefaultLifecycle, GuardResult},
@@ -14,7 +13,6 @@ use ringtail_analytics::{
     block::{Excerpt, VisitBlock},
 };
 use ringtail_proto::{LogIndex, MemoryBudget, SiteGeneration, SiteId, SiteRow};
-use xxhash_rust::xxh3::xxh3_64;
 
 use crate::ScanError;
 
@@ -25,25 +23,28 @@ pub(crate) const ENTRY_BYTES: usize = 256;
 /// How often a query checks whether it should go on waiting for a value that another query computes.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Decoded hours, and data that is derived from many rows.
+/// Decoded blocks, and data that is derived from many rows.
 pub struct ScanCache {
     pub(crate) memory: Arc<MemoryBudget>,
-    /// Keyed by the hash of the row.
-    hours: WeightedCache<(SiteId, SiteRow, u64), VisitBlock>,
+    /// Keyed by the checksum of the row.
+    blocks: WeightedCache<(SiteId, SiteRow, u64), VisitBlock>,
     /// These values hold reservations of `memory`, and are dropped when a query needs it.
     derived: Arc<DerivedValues>,
 }
 
-/// The derived data. Joined days get only the room that the other values leave, because a scan can do without them.
+/// The derived data. A query displaces that of single days first, because the rest takes far longer to compute again.
 struct DerivedValues {
-    joined_days: DerivedCache,
-    others: DerivedCache,
+    of_days: DerivedCache,
+    of_history: DerivedCache,
 }
 
 /// Identifies derived data of one site. Ranges are those of stored hours.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum DerivedKey {
-    DaySize(Range<i64>, LogIndex),
+    /// The start of a UTC day, and the checksum of its rows.
+    Sales(i64, u64),
+    /// The checksum of a joined block, and the key of a filter.
+    Selection(u64, u128),
     Excerpt(Excerpt, Range<i64>, LogIndex),
     VisitIndex(Range<i64>, RangeVersion),
     AllLinks(LinksVersion),
@@ -96,8 +97,10 @@ fn weighted_cache<K: Eq + std::hash::Hash, V: ?Sized>(bytes_max: usize) -> Weigh
 impl DerivedValues {
     const fn of(&self, key: &DerivedKey) -> &DerivedCache {
         match key {
-            DerivedKey::Excerpt(Excerpt::Visits { .. }, ..) => &self.joined_days,
-            _ => &self.others,
+            DerivedKey::Sales(..) | DerivedKey::Selection(..) | DerivedKey::Excerpt(..) => {
+                &self.of_days
+            }
+            DerivedKey::VisitIndex(..) | DerivedKey::AllLinks(_) => &self.of_history,
         }
     }
 
@@ -105,7 +108,7 @@ impl DerivedValues {
     /// free nothing.
     fn drop_unused(&self, bytes: usize) {
         let bytes_left = Cell::new(bytes);
-        for cache in [&self.joined_days, &self.others] {
+        for cache in [&self.of_days, &self.of_history] {
             cache.retain(|_, (value, bytes)| {
                 let is_kept = bytes_left.get() == 0 || Arc::strong_count(value) > 1;
                 if !is_kept {
@@ -123,12 +126,12 @@ fn used_bytes_target(budget: &MemoryBudget) -> usize {
 }
 
 impl ScanCache {
-    /// Creates a cache with a limit for decoded hours, and the memory budget of the queries that use it.
+    /// Creates a cache with a limit for decoded blocks, and the memory budget of the queries that use it.
     #[must_use]
-    pub fn new(hours_bytes_max: usize, query_bytes_max: usize) -> Self {
+    pub fn new(blocks_bytes_max: usize, query_bytes_max: usize) -> Self {
         let derived = Arc::new(DerivedValues {
-            joined_days: weighted_cache(query_bytes_max / 3 * 2),
-            others: weighted_cache(query_bytes_max / 3 * 2),
+            of_days: weighted_cache(query_bytes_max / 3 * 2),
+            of_history: weighted_cache(query_bytes_max / 3 * 2),
         });
         let (memory, cached) = (MemoryBudget::new(query_bytes_max), Arc::downgrade(&derived));
         let budget = Arc::downgrade(&memory);
@@ -139,7 +142,7 @@ impl ScanCache {
         });
         Self {
             memory,
-            hours: weighted_cache(hours_bytes_max),
+            blocks: weighted_cache(blocks_bytes_max),
             derived,
         }
     }
@@ -148,24 +151,6 @@ impl ScanCache {
     #[must_use]
     pub const fn memory(&self) -> &Arc<MemoryBudget> {
         &self.memory
-    }
-
-    /// Returns the size of the days that a scan may join, if it wants to cache `wanted_bytes` in all. A scan that wants
-    /// much displaces little, or a period that is larger than the cache would displace each of its days before the next use.
-    pub(crate) fn room(&self, wanted_bytes: usize) -> usize {
-        let DerivedValues {
-            joined_days,
-            others,
-        } = &*self.derived;
-        joined_days.set_capacity(others.capacity().saturating_sub(others.weight()));
-        let capacity = joined_days.capacity() as usize;
-        let free = (capacity / 100 * 97).saturating_sub(joined_days.weight() as usize);
-        let displaced = if wanted_bytes <= capacity / 4 {
-            wanted_bytes
-        } else {
-            capacity / 100
-        };
-        (free + displaced).min(used_bytes_target(&self.memory).saturating_sub(self.memory.used()))
     }
 
     /// Returns a value if the cache has it.
@@ -180,26 +165,24 @@ impl ScanCache {
         self.memory.used()
     }
 
-    /// Returns the visits of a row. A query that has read more than the cache holds adds nothing to it, because that
-    /// would only displace the hours of other sites.
-    pub(crate) fn hour(
+    /// Returns the block of a row, and calls `load` unless the cache has it. A query that has read more than the cache holds adds
+    /// nothing to it, because that would only displace the blocks of other sites.
+    pub(crate) fn block(
         &self,
-        site: SiteId,
-        row: SiteRow,
-        bytes: &Bytes,
+        key: (SiteId, SiteRow, u64),
         read_bytes: usize,
-    ) -> Result<Arc<VisitBlock>, StateError> {
-        let key = (site, row, xxh3_64(bytes));
-        if let Some((block, _)) = self.hours.get(&key) {
-            return Ok(block);
+        load: impl FnOnce() -> Result<Option<VisitBlock>, StateError>,
+    ) -> Result<Option<Arc<VisitBlock>>, StateError> {
+        if let Some((block, _)) = self.blocks.get(&key) {
+            return Ok(Some(block));
         }
-        let block =
-            Arc::new(VisitBlock::decode(bytes).map_err(|source| StateError::Row { row, source })?);
-        if (read_bytes as u64) < self.hours.capacity() {
-            self.hours.insert(
-                key,
-                (Arc::clone(&block), ENTRY_BYTES + block.memory_bytes()),
-            );
+        let block = load()?.map(Arc::new);
+        if let Some(block) = block
+            .as_ref()
+            .filter(|_| (read_bytes as u64) < self.blocks.capacity())
+        {
+            self.blocks
+                .insert(key, (Arc::clone(block), ENTRY_BYTES + block.memory_bytes()));
         }
         Ok(block)
     }
@@ -247,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_query_displaces_joined_days_first_and_only_as_many_as_it_needs() {
+    fn a_query_displaces_the_data_of_days_first_and_only_as_much_as_it_needs() {
         let cache = ScanCache::new(0, 800_000);
         let reserve = |bytes| {
             let memory = cache.memory.reservation();
@@ -258,37 +241,19 @@ mod tests {
             site: SiteId(1),
             generation: Generation(0),
         };
-        let key = |excerpt, day| {
-            (
-                site,
-                DerivedKey::Excerpt(excerpt, day..day + 1, LogIndex(1)),
-            )
-        };
-        let kinds = [
-            Excerpt::Sales,
-            Excerpt::Visits {
-                with_descriptions: false,
-            },
-        ];
-        for (excerpt, day) in kinds
-            .into_iter()
-            .flat_map(|excerpt| (0..20).map(move |day| (excerpt, day)))
-        {
-            cache
-                .derived(&key(excerpt, day), || Ok(()), || reserve(10_000))
-                .unwrap();
+        for day in 0..20 {
+            for key in [
+                DerivedKey::AllLinks(LinksVersion::At(LogIndex(day))),
+                DerivedKey::Sales(0, day),
+            ] {
+                cache
+                    .derived(&(site, key), || Ok(()), || reserve(10_000))
+                    .unwrap();
+            }
         }
-        let cached = || {
-            kinds.map(|excerpt| {
-                (0..20)
-                    .filter(|day| cache.get::<Reservation>(&key(excerpt, *day)).is_some())
-                    .count()
-            })
-        };
-        // The joined days cannot displace the other values, however many they are.
-        assert!(cache.room(usize::MAX) <= 800_000 / 3 * 2 - 400_000);
+        let cached = || [cache.derived.of_history.len(), cache.derived.of_days.len()];
         let query = reserve(400_000).unwrap();
-        assert_eq!((cached(), cache.room(1)), ([20, 20], 0));
+        assert_eq!(cached(), [20, 20]);
         query.grow(50_000).unwrap();
         assert_eq!(cached(), [20, 5]);
         query.grow(150_000).unwrap();

@@ -19,7 +19,7 @@ use crate::{
     whole_visits::SegmentRef,
 };
 
-pub(crate) use prefilter::{PrefilterResult, SegmentMatch};
+pub(crate) use prefilter::SegmentMatch;
 
 /// A compiled filter that caches its results.
 pub(crate) struct FilterEvaluator<'a> {

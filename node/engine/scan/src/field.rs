@@ -103,6 +103,12 @@ impl Field {
         }
     }
 
+    /// Returns whether the field describes the client, the location or the acquisition of a visit.
+    #[must_use]
+    pub const fn is_attribute(&self) -> bool {
+        self.attribute().is_some()
+    }
+
     /// Returns whether each event has its own value.
     #[must_use]
     pub const fn is_event_field(&self) -> bool {
@@ -137,7 +143,7 @@ impl Field {
         matches!(self, Self::Item(_))
     }
 
-    /// Returns whether the field is one that a joined day can omit.
+    /// Returns whether the field is one that a joined day omits.
     pub(crate) const fn is_description(&self) -> bool {
         matches!(
             self,

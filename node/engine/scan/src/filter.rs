@@ -2,7 +2,8 @@
 
 use std::{fmt, sync::Arc};
 
-use ringtail_analytics::{ItemField, block::item_field};
+use ringtail_analytics::{Goal, ItemField, block::item_field};
+use xxhash_rust::xxh3::xxh3_128;
 
 use crate::field::Field;
 
@@ -27,6 +28,7 @@ pub struct Matcher {
     matches: Arc<dyn Fn(&str) -> bool + Send + Sync>,
     pub(crate) is_slow: bool,
     memory_bytes: usize,
+    key: Option<u128>,
 }
 
 impl Matcher {
@@ -36,6 +38,7 @@ impl Matcher {
             matches: Arc::new(matches),
             is_slow: false,
             memory_bytes: 0,
+            key: None,
         }
     }
 
@@ -52,6 +55,15 @@ impl Matcher {
     pub fn with_memory(self, memory_bytes: usize) -> Self {
         Self {
             memory_bytes,
+            ..self
+        }
+    }
+
+    /// Gives the matcher a text that determines its results, so that caches can recognize it.
+    #[must_use]
+    pub fn with_key(self, description: &str) -> Self {
+        Self {
+            key: Some(xxh3_128(description.as_bytes())),
             ..self
         }
     }
@@ -152,21 +164,41 @@ impl Filter {
     }
 
     /// Returns the result for all events without revenue and without an order, or `None` if it depends on other fields.
-    pub(crate) fn result_without_sale(&self) -> Option<bool> {
+    pub(crate) fn result_without_sale(&self, goals: &[Goal]) -> Option<bool> {
         match self {
             Self::All(children) | Self::Any(children) => {
                 let deciding = matches!(self, Self::Any(_));
-                let results = Vec::from_iter(children.iter().map(Self::result_without_sale));
+                let results =
+                    Vec::from_iter(children.iter().map(|it| it.result_without_sale(goals)));
                 if results.contains(&Some(deciding)) {
                     Some(deciding)
                 } else {
                     (!results.contains(&None)).then_some(!deciding)
                 }
             }
-            Self::Not(child) => child.result_without_sale().map(|is_match| !is_match),
+            Self::Not(child) => child.result_without_sale(goals).map(|is_match| !is_match),
             Self::Value(Field::Revenue | Field::Currency | Field::OrderMark, _) => Some(false),
+            Self::Value(Field::Goal, matcher)
+                if !goals.iter().any(|it| matcher.matches(&it.id.to_string())) =>
+            {
+                Some(false)
+            }
             Self::Value(..) | Self::HasDone(_) => None,
         }
+    }
+
+    /// Returns a hash that identifies the filter, if all its matchers have a [key](Matcher::with_key).
+    #[must_use]
+    pub fn key(&self) -> Option<u128> {
+        let keys = |children: &[Self]| children.iter().map(Self::key).collect::<Option<Vec<_>>>();
+        let description = match self {
+            Self::All(children) => format!("all {:?}", keys(children)?),
+            Self::Any(children) => format!("any {:?}", keys(children)?),
+            Self::Not(child) => format!("not {}", child.key()?),
+            Self::HasDone(child) => format!("done {}", child.key()?),
+            Self::Value(field, matcher) => format!("{field:?} {}", matcher.key?),
+        };
+        Some(xxh3_128(description.as_bytes()))
     }
 
     /// Returns the memory that the filter's matchers can take.

@@ -2,6 +2,7 @@
 //! `ops/docs/definitions.md`.
 
 mod engagement;
+mod prefilter;
 mod visit_metrics;
 mod web_vitals;
 
@@ -9,22 +10,22 @@ use std::sync::Arc;
 
 use ringtail_analytics::{
     Dimension, HOUR_MS,
-    block::{ENGAGEMENT, PAGEVIEW, SegmentTotals, UnlistedEvents, VisitBlock},
+    block::{ENGAGEMENT, EventColumn, PAGEVIEW, SegmentTotals, UnlistedEvents, VisitBlock},
 };
 use ringtail_proto::HourStart;
 
 use crate::{
     RevenueConverter, UserLinks,
-    evaluator::{FilterContext, FilterEvaluator, PrefilterResult, SegmentMatch},
+    evaluator::{FilterContext, FilterEvaluator},
     event_set::{EventSet, MatchBitmaps},
-    field::{Field, HistoryField},
+    field::Field,
     field_values::FieldValues,
     goals::GoalMatcher,
     groups::{GroupList, Groups},
-    query::{Measure, ScanError, ScanQuery, ScanRow},
+    query::{Measure, ScanQuery, ScanRow},
     refs::{EventRef, VisitRef},
     rows::RowAccumulator,
-    site_visits::{SiteVisits, row_error_for},
+    site_visits::SiteVisits,
     whole_visits::SegmentRef,
     windows::has_hour_in,
 };
@@ -89,6 +90,7 @@ pub(crate) struct ScanFold<'a> {
     tests_entries: bool,
     with_revenue: bool,
     with_users: bool,
+    with_marks: bool,
     with_vitals: bool,
     visits: &'a SiteVisits,
     converter: Option<&'a RevenueConverter>,
@@ -102,6 +104,8 @@ pub(crate) struct ScanFold<'a> {
     counts_segments: bool,
     /// The events with revenue.
     sales: MatchBitmaps,
+    /// The events with a sample of a Web Vital.
+    vitals: MatchBitmaps,
     pub(crate) tallies: Tallies,
     /// Scratch space for the matching events of a visit, each set paired with the index of its segment.
     passing: Vec<(usize, EventSet)>,
@@ -123,13 +127,13 @@ impl<'a> ScanFold<'a> {
             Measure::Engagement,
             Measure::EngagedVisits,
             Measure::WebVitals,
+            Measure::OrderMarks,
         ];
         let (visit_filter, event_filter) = query.filter.with_combined_items().split();
         Self {
             is_split: vec![None; blocks.len()],
             visit_filter: FilterEvaluator::new(&visit_filter, &goals, is_cancelled),
             event_filter: FilterEvaluator::new(&event_filter, &goals, is_cancelled),
-
             shares_groups,
             pages: FieldValues::new(Field::Dimension(Dimension::Page), &goals),
             with_pages: query.needs_entry_or_exit_pages(),
@@ -138,6 +142,7 @@ impl<'a> ScanFold<'a> {
             tests_entries: query.filter.uses_field(Field::is_entry_or_exit_field),
             with_revenue: query.has_measure(Measure::Revenue),
             with_users: query.has_measure(Measure::Users),
+            with_marks: query.has_measure(Measure::OrderMarks),
             with_vitals: query.has_measure(Measure::WebVitals),
             visits,
             converter: visits.converter.as_deref(),
@@ -149,11 +154,11 @@ impl<'a> ScanFold<'a> {
             needs_events,
             counts_segments: shares_groups && !measures.iter().any(|it| query.has_measure(*it)),
             sales: MatchBitmaps::default(),
+            vitals: MatchBitmaps::default(),
             tallies,
             query,
             blocks,
             goals,
-
             passing: Vec::new(),
         }
     }
@@ -162,70 +167,6 @@ impl<'a> ScanFold<'a> {
     pub(crate) fn suspend(mut self) -> Tallies {
         self.tallies.groups.forget_blocks();
         self.tallies
-    }
-
-    /// Decompresses the needed columns of a block and returns the prefilter result for each segment.
-    pub(crate) fn prefilter(&mut self, block_index: usize) -> Result<Vec<SegmentMatch>, ScanError> {
-        let Some(block) = self.blocks.get(block_index) else {
-            return Ok(Vec::new());
-        };
-        let mut columns = self.query.columns(&block.span());
-        if self.with_users
-            && self.needs_events
-            && self
-                .visits
-                .people
-                .as_ref()
-                .is_some_and(|it| it.links.has_shared_devices())
-        {
-            columns.add_times();
-        }
-        block.unpack(&columns).map_err(row_error_for(block))?;
-        let is_first_source = |field: &Field| *field == Field::History(HistoryField::FirstSource);
-        self.tallies.lacks_values |= self.visits.lacks_first_sources
-            && (self.query.group_by.iter().any(is_first_source)
-                || self.query.filter.uses_field(is_first_source));
-        // Other fields show their folded values as a row.
-        self.tallies.lacks_values |= self
-            .query
-            .filter
-            .uses_field(|field| field.is_folded_in(block))
-            || self.query.group_by.contains(&Field::Goal) && Field::Goal.is_folded_in(block);
-        // The window has only a few visits of a neighbouring block.
-        if !has_hour_in(block, &self.visits.range) {
-            return Ok(vec![SegmentMatch::Maybe; block.segments().len()]);
-        }
-        let visit_filter = self
-            .visit_filter
-            .prefilter(block_index, self.blocks, &mut self.goals);
-        let event_filter = self
-            .event_filter
-            .prefilter(block_index, self.blocks, &mut self.goals);
-        let mut by_segment = match visit_filter.and(event_filter, block.segments()) {
-            PrefilterResult::Uniform(passes) => vec![passes; block.segments().len()],
-            PrefilterResult::BySegment(by_segment) => by_segment,
-        };
-        if self.tallies.groups.can_omit_events() && !self.with_vitals && self.engagement.is_none() {
-            for (passes, segment) in by_segment.iter_mut().zip(block.segments()) {
-                let mut sets = EventSet::for_range(block_index as u32, segment.positions());
-                let lacks_group = |events| {
-                    self.tallies
-                        .groups
-                        .grouped(events, &mut self.goals, self.blocks)
-                        .is_empty()
-                };
-                if segment.has_whole_run() && sets.all(lacks_group) {
-                    *passes = SegmentMatch::No;
-                }
-            }
-        }
-        // Keep these segments so that the result can report how many events it could not inspect.
-        for segment in block.segments_with_unlisted() {
-            if let Some(passes) = by_segment.get_mut(segment) {
-                *passes = SegmentMatch::Maybe;
-            }
-        }
-        Ok(by_segment)
     }
 
     /// Prepares a block on its first use.
@@ -247,7 +188,7 @@ impl<'a> ScanFold<'a> {
         let start = segment.time_ms(0);
         let is_hour_split = || self.query.splits_an_hour(&(start..start + HOUR_MS));
         self.is_split.get(segment.block_index as usize) == Some(&Some(true))
-            && (!segment.block.is_joined() || is_hour_split())
+            && (!segment.block.is_excerpt() || is_hour_split())
     }
 
     /// Counts a visit.
@@ -257,11 +198,13 @@ impl<'a> ScanFold<'a> {
 
     /// Returns the sums of one visit, without its visitor. The query must have one bucket and no groups.
     #[inline]
-    pub(crate) fn count_alone(&mut self, segments: &[SegmentRef<'_>]) -> ScanRow {
-        self.count_visit(
-            segments,
-            self.counts_all && segments.iter().all(|it| it.unlisted().is_none()),
-        );
+    pub(crate) fn count_alone(&mut self, segments: &[SegmentRef<'_>]) -> &ScanRow {
+        match segments {
+            [segment] if self.counts_all && segment.unlisted().is_none() => {
+                self.count_passing(*segment)
+            }
+            _ => self.count(segments),
+        }
         self.tallies.rows.take_total()
     }
 
@@ -283,7 +226,7 @@ impl<'a> ScanFold<'a> {
         };
         let mut links_if_shared = None;
         if let Some(people) = &self.visits.people {
-            visit.history = self.visits.history(first.segment);
+            visit.history = self.visits.history(first);
             if self.with_users {
                 self.tallies.rows.users.clear();
                 self.tallies
@@ -299,6 +242,7 @@ impl<'a> ScanFold<'a> {
                 } else if people.links.is_shared(first.segment.visitor) {
                     links_if_shared = Some(&*people.links);
                 }
+                self.tallies.rows.has_users_by_event = links_if_shared.is_some();
             }
         }
         if self.tests_entries {
@@ -366,12 +310,9 @@ impl<'a> ScanFold<'a> {
     /// Returns whether a listed event of a visit has revenue.
     #[inline]
     fn has_revenue(&mut self, segments: &[SegmentRef<'_>]) -> bool {
-        segments.iter().any(|segment| {
-            let bitmap = || segment.block.details_bitmap(|it| it.revenue.is_some());
-            segment
-                .events()
-                .any(|events| !self.sales.matching(events, bitmap).is_empty())
-        })
+        segments
+            .iter()
+            .any(|segment| segment.has_details(&mut self.sales, |it| it.revenue.is_some()))
     }
 
     #[inline(always)]
@@ -407,7 +348,8 @@ impl<'a> ScanFold<'a> {
         shared: Option<&[u32]>,
         links_if_shared: Option<&UserLinks>,
     ) -> bool {
-        let mut is_counted = false;
+        let is_by_names = matches!(self.query.group_by.as_slice(), [Field::PropertyName]);
+        let (mut is_counted, mut own, mut own_details) = (false, GroupList::new(), None);
         for (number, events) in &self.passing {
             let events = self
                 .tallies
@@ -442,7 +384,7 @@ impl<'a> ScanFold<'a> {
                     None => hour,
                 };
                 let counted = (1, u32::from(kind == Some(PAGEVIEW)));
-                if let Some(values) = values.filter(|_| !self.with_revenue) {
+                if let Some(values) = values.filter(|_| !self.with_revenue && !self.with_marks) {
                     let value = values.get(position).unwrap_or_default();
                     let group = self
                         .tallies
@@ -458,14 +400,20 @@ impl<'a> ScanFold<'a> {
                     Some(converter) => converter.event_revenue(details, segment),
                     None => details.revenue,
                 });
-                let own = match shared {
-                    Some(_) => GroupList::new(),
-                    None => {
+                let mark = self
+                    .with_marks
+                    .then(|| event.order_mark(self.blocks))
+                    .flatten();
+                // Consecutive events usually have the same properties.
+                let details = is_by_names.then(|| event.value(EventColumn::Details, self.blocks));
+                if shared.is_none() && (details.is_none() || details != own_details) {
+                    (own, own_details) = (
                         self.tallies
                             .groups
-                            .for_event(visit, &event, &mut self.goals, self.blocks)
-                    }
-                };
+                            .for_event(visit, &event, &mut self.goals, self.blocks),
+                        details,
+                    );
+                }
                 for group in shared.unwrap_or(&own) {
                     is_counted = true;
                     self.tallies.rows.count(bucket, *group, counted);
@@ -473,6 +421,11 @@ impl<'a> ScanFold<'a> {
                         && let Some(extra) = self.tallies.rows.extra(bucket, *group)
                     {
                         extra.cell.add_money(&[money]);
+                    }
+                    if let Some(mark) = mark
+                        && let Some(extra) = self.tallies.rows.extra(bucket, *group)
+                    {
+                        extra.order_marks.push(mark);
                     }
                 }
             }

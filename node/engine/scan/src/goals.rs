@@ -54,6 +54,12 @@ impl GoalMatcher {
         events.difference(others)
     }
 
+    pub(crate) fn has_page_goal(&self) -> bool {
+        self.goals
+            .iter()
+            .any(|(goal, _)| matches!(goal.condition(), GoalTrigger::PagePattern(_)))
+    }
+
     pub(crate) const fn len(&self) -> usize {
         self.goals.len()
     }
@@ -81,16 +87,11 @@ fn goal_bitmap(goal: &Goal, block: &VisitBlock) -> Vec<u64> {
         ),
     };
     if matches!(goal.condition(), GoalTrigger::EventName(_)) {
-        let sent_name = |number| {
-            values?
-                .details(decode_id(number))
-                .filter(|it| it.values_of(HitKind::FORMER_NAME).next().is_none())
-                .and_then(|it| it.values_of(HitKind::SENT_NAME).next())
-        };
-        let renamed = block.match_bitmap(EventColumn::Details, |number| {
-            values.zip(sent_name(number)).is_some_and(|(values, name)| {
+        let renamed = block.details_bitmap(|details| {
+            let sent_name = values.zip(details.values_of(HitKind::SENT_NAME).next());
+            sent_name.is_some_and(|(values, name)| {
                 goal.matches_name(values.text(name), GoalRules::Lenient)
-            })
+            }) && details.values_of(HitKind::FORMER_NAME).next().is_none()
         });
         found
             .iter_mut()

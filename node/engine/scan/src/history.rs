@@ -7,7 +7,7 @@ use std::{
 
 use hashbrown::HashMap;
 use ringtail_analytics::{
-    ValueId,
+    NO_VALUE, ValueId,
     block::{ColumnSet, IdMap, IdSet, VisitBlock},
 };
 use ringtail_proto::{Reservation, Text};
@@ -21,11 +21,21 @@ use crate::{
 
 /// The approximate memory that the summarized visits of one visitor take.
 const SUMMARY_BYTES: usize = 160;
-const PEOPLE_PER_CHECK: usize = 256;
+const PEOPLE_PER_BATCH: usize = 128;
 
-/// By the attributed visitor and the start of a run, an entry in a dictionary of histories. Each entry is a visit number,
-/// a space and the first source.
-pub(crate) type VisitNumbers = HashMap<(u64, i64), ValueId>;
+/// For each block and each of its segments, an entry in a dictionary of histories. Each entry is a visit number, a space and the
+/// first source.
+pub(crate) type VisitNumbers = Vec<Vec<ValueId>>;
+
+/// A segment of a window, with its person.
+struct PersonSegment {
+    person: u64,
+    is_user: bool,
+    /// The start of the run, and the visitor to whom it is attributed.
+    run: (i64, u64),
+    block: u32,
+    number: u32,
+}
 
 /// A visit and its source.
 type SourcedVisit<'a> = (IndexedVisit, Option<&'a str>);
@@ -78,19 +88,12 @@ impl History {
         reserved?;
         let index = VisitIndex::load(source, &links, || {
             let (mut people, memory) = (IdSet::default(), source.reserve(0)?);
-            Windows::new(
-                source,
-                periods,
-                BlockForm::Visits {
-                    with_descriptions: false,
-                },
-            )
-            .for_each(|plan| {
+            Windows::new(source, periods, BlockForm::Joined).for_each(|plan| {
                 let window = SiteVisits::load(source, plan, None, None)?;
                 people.extend(
-                    people_in(&window, &links)?
-                        .into_iter()
-                        .map(|(person, _)| person),
+                    segments_by_person(&window, &links)?
+                        .iter()
+                        .map(|it| it.person),
                 );
                 Ok(memory.resize(people.capacity() * size_of::<u64>())?)
             })?;
@@ -110,42 +113,69 @@ impl History {
         window: &mut SiteVisits,
         source: &ScanSource<'_>,
     ) -> Result<(), ScanError> {
-        let people = people_in(window, &self.links)?;
-        let (mut numbers, mut texts, mut entries) = (
-            VisitNumbers::with_capacity(people.len()),
-            Vec::new(),
-            HashMap::new(),
+        let count: usize = window.blocks.iter().map(|it| it.segment_count()).sum();
+        let _memory =
+            source.reserve(count * (size_of::<PersonSegment>() + size_of::<&[PersonSegment]>()))?;
+        let segments = segments_by_person(window, &self.links)?;
+        let mut numbers = Vec::from_iter(
+            window
+                .blocks
+                .iter()
+                .map(|it| vec![NO_VALUE; it.segments().len()]),
         );
-        let mut runs = Vec::new();
-        for (position, (person, is_user)) in people.iter().copied().enumerate() {
-            if position % PEOPLE_PER_CHECK == 0 {
-                source.check()?;
-                let next = people.iter().skip(position).take(PEOPLE_PER_CHECK);
-                let users = next
-                    .clone()
-                    .filter(|(_, is_user)| *is_user)
-                    .flat_map(|(user, _)| self.links.visitors_of(*user));
-                self.index.prefetch(&Vec::from_iter(
-                    next.map(|(person, _)| *person).chain(users),
-                ));
+        let (mut texts, mut entries, mut runs, mut owners) =
+            (Vec::new(), HashMap::new(), Vec::new(), Vec::new());
+        let people = Vec::from_iter(
+            segments
+                .chunk_by(|one, other| (one.person, one.is_user) == (other.person, other.is_user)),
+        );
+        for batch in people.chunks(PEOPLE_PER_BATCH) {
+            source.check()?;
+            owners.clear();
+            for first in batch.iter().filter_map(|own| own.first()) {
+                if first.is_user {
+                    owners.extend(self.links.visitors_of(first.person));
+                } else {
+                    owners.push(first.person);
+                }
             }
-            self.find_runs(person, is_user, &mut runs);
-            let Some((mut number, first_source)) = self.count_before(person, &runs) else {
-                continue;
-            };
-            for (run, _) in &runs {
-                // An event without a visit has the history of the person's latest visit.
-                number += u32::from(run.has(IndexedVisit::ATTENDED));
-                let is_in_window = overlaps(run.run(), &window.range) || run.run_ms == u32::MAX;
-                if number > 0 && is_in_window && (is_user || run.has(IndexedVisit::LASTING_ID)) {
-                    let entry = entries.entry((number, first_source)).or_insert_with(|| {
-                        texts.push(Text::from(format!(
-                            "{number} {}",
-                            source_label(first_source)
-                        )));
-                        (texts.len() - 1) as ValueId
-                    });
-                    numbers.insert((run.visitor(), run.run_first_ms), *entry);
+            self.index.prefetch(&owners);
+            for own in batch {
+                let Some(&PersonSegment {
+                    person, is_user, ..
+                }) = own.first()
+                else {
+                    continue;
+                };
+                self.find_runs(person, is_user, &mut runs);
+                let Some((mut number, first_source)) = self.count_before(person, &runs) else {
+                    continue;
+                };
+                let mut own = own.iter().peekable();
+                for (run, _) in &runs {
+                    // An event without a visit has the history of the person's latest visit.
+                    number += u32::from(run.has(IndexedVisit::ATTENDED));
+                    let (key, is_known) = (
+                        (run.run_first_ms, run.visitor()),
+                        number > 0 && (is_user || run.has(IndexedVisit::LASTING_ID)),
+                    );
+                    while let Some(segment) = own.next_if(|it| it.run <= key) {
+                        let id = numbers
+                            .get_mut(segment.block as usize)
+                            .and_then(|ids| ids.get_mut(segment.number as usize));
+                        if let Some(id) = id.filter(|_| is_known && segment.run == key) {
+                            // The index holds each source once, and its address is faster to hash than its text.
+                            *id = *entries
+                                .entry((number, first_source.map(std::ptr::from_ref)))
+                                .or_insert_with(|| {
+                                    texts.push(Text::from(format!(
+                                        "{number} {}",
+                                        source_label(first_source)
+                                    )));
+                                    (texts.len() - 1) as ValueId
+                                });
+                        }
+                    }
                 }
             }
         }
@@ -215,26 +245,35 @@ impl History {
     }
 }
 
-/// Returns each person of a window once, with whether the person is a user. Their order is that of the index.
-fn people_in(window: &SiteVisits, links: &UserLinks) -> Result<Vec<(u64, bool)>, ScanError> {
-    let mut people = Vec::new();
+/// Returns the segments of a window by person, in the order of the index, and then by run.
+fn segments_by_person(
+    window: &SiteVisits,
+    links: &UserLinks,
+) -> Result<Vec<PersonSegment>, ScanError> {
+    let mut found = Vec::with_capacity(window.blocks.iter().map(|it| it.segment_count()).sum());
     for (index, block) in window.blocks.iter().enumerate() {
         block
             .unpack(&ColumnSet::default())
             .map_err(row_error_for(block))?;
-        let segments = block
-            .segments()
-            .iter()
-            .filter(|segment| window.is_needed(index, segment));
-        people.extend(segments.map(|segment| {
-            links
-                .user(segment)
-                .map_or((segment.owner(), false), |user| (user, true))
+        let segments = (0..)
+            .zip(block.segments())
+            .filter(|(_, segment)| window.is_needed(index, segment));
+        found.extend(segments.map(|(number, segment)| {
+            let user = links.user(segment);
+            PersonSegment {
+                person: user.unwrap_or(segment.owner()),
+                is_user: user.is_some(),
+                run: (segment.run.0, segment.visitor),
+                block: index as u32,
+                number,
+            }
         }));
     }
-    people.sort_unstable();
-    people.dedup();
-    Ok(people)
+    found.sort_unstable_by_key(|it| it.person);
+    for own in found.chunk_by_mut(|one, other| one.person == other.person) {
+        own.sort_unstable_by_key(|it| (it.is_user, it.run));
+    }
+    Ok(found)
 }
 
 /// Returns the label of a source. It is never empty, because an empty history field means "unknown".

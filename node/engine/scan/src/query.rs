@@ -40,6 +40,8 @@ pub enum Measure {
     Users,
     /// The samples of the Web Vitals.
     WebVitals,
+    /// The [marks](ringtail_analytics::SaleOrigin::mark) of the orders.
+    OrderMarks,
 }
 
 /// The reason why a scan failed.
@@ -81,6 +83,8 @@ pub struct ScanRow {
     pub users: u64,
     /// The samples of the Web Vitals, if they were requested.
     pub vitals: VitalSamples,
+    /// The marks of the orders in no particular order, if they were requested.
+    pub order_marks: Vec<u64>,
 }
 
 /// The result of a scan.
@@ -122,13 +126,13 @@ impl ScanQuery {
 
     /// Returns whether the events with revenue or an order, and the attributes of their visits, decide the result.
     pub(crate) fn needs_only_sales(&self) -> bool {
-        self.filter.result_without_sale() == Some(false)
+        self.filter.result_without_sale(&self.goals) == Some(false)
             && !self.filter.tests_other_events()
             && !self.needs_entry_or_exit_pages()
             && self
                 .measures
                 .iter()
-                .all(|it| matches!(it, Measure::Revenue | Measure::Users))
+                .all(|it| matches!(it, Measure::Revenue | Measure::Users | Measure::OrderMarks))
     }
 
     /// Returns whether a bucket boundary falls inside one of these hours.
@@ -145,14 +149,17 @@ impl ScanQuery {
     }
 
     /// Returns the columns that the query needs from a block of these hours.
-    pub(crate) fn columns(&self, hours: &Range<i64>) -> ColumnSet {
+    pub(crate) fn columns(&self, hours: &Range<i64>, goals_need_pages: bool) -> ColumnSet {
         let mut columns = ColumnSet::default();
         if self.splits_an_hour(hours) || self.needs_entry_or_exit_pages() {
             columns.add_times();
         }
         let mut add_field = |field: &Field| {
             columns.add(match field {
-                Field::Goal => &[EventColumn::Name, EventColumn::Page, EventColumn::Details],
+                Field::Goal if goals_need_pages => {
+                    &[EventColumn::Name, EventColumn::Page, EventColumn::Details]
+                }
+                Field::Goal => &[EventColumn::Name, EventColumn::Details],
                 Field::Property(_)
                 | Field::PropertyName
                 | Field::Revenue
@@ -181,7 +188,7 @@ impl ScanQuery {
         for measure in &self.measures {
             match measure {
                 Measure::WholeVisits | Measure::Users => {}
-                Measure::Revenue => columns.add(&[EventColumn::Details]),
+                Measure::Revenue | Measure::OrderMarks => columns.add(&[EventColumn::Details]),
                 Measure::WebVitals => columns.add(&[EventColumn::Details, EventColumn::Page]),
                 Measure::EngagedVisits => columns.add(&[
                     EventColumn::Name,
@@ -195,6 +202,23 @@ impl ScanQuery {
             }
         }
         columns
+    }
+}
+
+impl ScanResult {
+    /// Returns a copy of the rows that have events. It holds no reservation, so the result must be small.
+    #[must_use]
+    pub fn rows_with_events(&self) -> Self {
+        Self {
+            rows: self
+                .rows
+                .iter()
+                .filter(|row| row.cell.events > 0)
+                .cloned()
+                .collect(),
+            memory: Vec::new(),
+            ..*self
+        }
     }
 }
 
@@ -212,5 +236,6 @@ impl ScanRow {
         self.engaged_time_visits += other.engaged_time_visits;
 
         self.vitals.merge(&other.vitals);
+        self.order_marks.extend(&other.order_marks);
     }
 }

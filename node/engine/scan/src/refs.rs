@@ -72,6 +72,7 @@ impl ValueRef {
 
 impl VisitRef {
     /// Returns `None` for a visit with only engagement events, which does not count.
+    #[inline(always)]
     pub(crate) fn from_segments(segments: &[SegmentRef<'_>]) -> Option<Self> {
         let found = segments
             .iter()
@@ -80,7 +81,11 @@ impl VisitRef {
         let value = |attribute: Attribute| {
             let knows =
                 |it: &&SegmentRef<'_>| it.segment.knows.get(attribute as usize) == Some(&true);
-            let supplier = segments.iter().find(knows).unwrap_or(segment);
+            let supplier = if segments.len() == 1 {
+                segment
+            } else {
+                segments.iter().find(knows).unwrap_or(segment)
+            };
             supplier.value_at(attribute.of(supplier.segment))
         };
         Some(Self {
@@ -237,6 +242,17 @@ impl EventRef {
     pub(crate) fn details<'a>(&self, blocks: &'a [Arc<VisitBlock>]) -> Option<&'a Details> {
         let value_ref = self.value(EventColumn::Details, blocks);
         value_ref.values(blocks)?.details(value_ref.id)
+    }
+
+    /// Returns the mark of the order that the event represents.
+    pub(crate) fn order_mark(&self, blocks: &[Arc<VisitBlock>]) -> Option<u64> {
+        let id = self.details(blocks)?.values_of(HitKind::ORDER).next()?;
+        blocks
+            .get(self.block as usize)?
+            .values()?
+            .text(id)
+            .parse()
+            .ok()
     }
 }
 

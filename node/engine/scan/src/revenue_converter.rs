@@ -1,14 +1,13 @@
 //! Conversion of the revenue of events to the reporting currency, at the rates that the metrics of orders use.
 
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 
 use ringtail_analytics::{
-    DAY_MS, EventAmount, Money, OrderAmounts, ReportingCurrency, SaleOrigin, SiteView, StateError,
-    block::Details,
+    DAY_MS, EventAmount, Money, OrderAmounts, ReportingCurrency, SaleOrigin, block::Details,
 };
-use ringtail_proto::{RowReader, UnixMillis};
+use ringtail_proto::UnixMillis;
 
-use crate::whole_visits::SegmentRef;
+use crate::{ScanError, ScanSource, whole_visits::SegmentRef};
 
 /// How long before the event that represents it an order can be placed.
 const ORDER_LOOKBACK_MS: i64 = 3 * DAY_MS;
@@ -33,16 +32,20 @@ impl RevenueConverter {
     /// Reads the orders around a range.
     ///
     /// # Errors
-    /// Fails if a row cannot be read.
+    /// Fails if a row cannot be read, or the query is cancelled.
     pub fn load(
-        view: &SiteView,
+        source: &ScanSource<'_>,
         range: &Range<i64>,
-        rows: &dyn RowReader,
         target: &ReportingCurrency,
-    ) -> Result<Self, StateError> {
+    ) -> Result<Self, ScanError> {
+        let ((start, end), mut orders) = (order_times(range), OrderAmounts::default());
+        source.for_each_sale(start..end, &mut |sale| {
+            orders.extend(sale.foreign_amount(target));
+            ControlFlow::Continue(())
+        })?;
         Ok(Self {
             target: target.clone(),
-            orders: view.foreign_orders(order_times(range), target, rows)?,
+            orders,
         })
     }
 

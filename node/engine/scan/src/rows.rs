@@ -6,7 +6,7 @@ use ringtail_analytics::{Cell, Precision, block::IdMap};
 use ringtail_proto::{Reservation, Text, UnixMillis};
 
 use crate::{
-    distinct::{DistinctIds, IdRange, narrow},
+    distinct::DistinctIds,
     groups::Groups,
     measures::VitalSamples,
     query::{ScanError, ScanRow},
@@ -24,18 +24,10 @@ struct Counts {
     bucket: u32,
 }
 
-/// The distinct ids of a row.
-#[derive(Default)]
-pub(crate) struct RowIds {
-    pub(crate) visitors: DistinctIds,
-    pub(crate) users: DistinctIds,
-}
-
 /// The less frequently used fields of a row.
 struct RowDetails {
     group: u32,
     extra: Option<Box<ExtraSums>>,
-    ids: RowIds,
 }
 
 /// The sums that few queries need.
@@ -44,6 +36,7 @@ pub(crate) struct ExtraSums {
     pub(crate) bounce_base_visits: u64,
     pub(crate) engaged_time_visits: u64,
     pub(crate) vitals: VitalSamples,
+    pub(crate) order_marks: Vec<u64>,
 }
 
 impl Default for ExtraSums {
@@ -53,6 +46,7 @@ impl Default for ExtraSums {
             bounce_base_visits: 0,
             engaged_time_visits: 0,
             vitals: VitalSamples::default(),
+            order_marks: Vec::new(),
         }
     }
 }
@@ -73,6 +67,7 @@ impl ExtraSums {
             engaged_time_visits: self.engaged_time_visits,
             users: 0,
             vitals: self.vitals,
+            order_marks: self.order_marks,
         }
     }
 }
@@ -83,7 +78,8 @@ pub(crate) struct RowAccumulator {
     /// For each bucket, the bucket whose rows it is counted in. If this is empty, each has its own rows.
     pub(super) merged_into: Vec<u32>,
     pub(crate) lists_visitors: bool,
-    pub(crate) id_range: IdRange,
+    /// Each row has two consecutive sets: its visitors and its users.
+    pub(crate) ids: DistinctIds,
     /// The bucket of the last event. The next event is nearly always in the same one.
     last_bucket: usize,
     /// Row indexes by bucket and group.
@@ -95,6 +91,8 @@ pub(crate) struct RowAccumulator {
     visitor: u64,
     /// The people of the current events, if users are counted. There are several only on a shared device.
     pub(super) users: Vec<u64>,
+    /// Whether they can change within the current visit.
+    pub(super) has_users_by_event: bool,
     /// Whether the current events count as a visit of a visitor.
     is_attended: bool,
     /// The first entry is a placeholder for groups that have not been counted yet.
@@ -102,6 +100,8 @@ pub(crate) struct RowAccumulator {
     rows: Vec<RowDetails>,
     /// The number of rows that are not part of the result.
     hidden_rows: usize,
+    /// The result of [`Self::take_total`], and whether it has more than counts.
+    total: (ScanRow, bool),
 }
 
 /// The bucket for all times outside the range. A visit that begins there is not counted in any result row.
@@ -115,17 +115,22 @@ impl RowAccumulator {
             buckets: buckets.to_vec(),
             merged_into: Vec::new(),
             lists_visitors: false,
-            id_range: 0..=u64::MAX,
+            ids: DistinctIds::new(),
             last_bucket: 0,
             index_by_key: IdMap::default(),
             latest: Vec::new(),
             visits: 0,
             visitor: 0,
             users: Vec::new(),
+            has_users_by_event: false,
             is_attended: true,
             counts: Vec::new(),
             rows: Vec::new(),
             hidden_rows: 0,
+            total: (
+                ExtraSums::default().into_row(Counts::default(), Vec::new()),
+                false,
+            ),
         };
         rows.row_index(NEVER, 0);
         rows
@@ -160,7 +165,7 @@ impl RowAccumulator {
     }
 
     /// Counts events and page views of the current visit.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn count(
         &mut self,
         bucket: Option<u32>,
@@ -175,15 +180,16 @@ impl RowAccumulator {
         if latest.bucket != bucket.unwrap_or(OUTSIDE) {
             index = self.move_group(bucket.unwrap_or(OUTSIDE), group);
         }
-        let (Some(counts), Some(row)) = (self.counts.get_mut(index), self.rows.get_mut(index))
-        else {
+        let Some(counts) = self.counts.get_mut(index) else {
             return;
         };
         if self.lists_visitors && counts.visit != self.visits {
-            row.ids.visitors.add(self.visitor, &self.id_range);
+            self.ids.add(self.visitor, 2 * index as u32);
         }
-        for user in &self.users {
-            row.ids.users.add(*user, &self.id_range);
+        if counts.visit != self.visits || self.has_users_by_event {
+            for user in &self.users {
+                self.ids.add(*user, 2 * index as u32 + 1);
+            }
         }
         counts.events += u64::from(events);
         counts.pageviews += u64::from(pageviews);
@@ -211,45 +217,35 @@ impl RowAccumulator {
         index as usize
     }
 
-    /// Reserves the memory of the ids and of the samples. If the ids need too much, it narrows their range.
+    /// Reserves the memory of the ids and of the samples. If the ids need too much, it drops some of their bins.
     pub(crate) fn limit_ids(
         &mut self,
         memory: &Reservation,
         bytes_max: usize,
     ) -> Result<(), ScanError> {
-        let samples = self
-            .rows
-            .iter()
-            .filter_map(|row| row.extra.as_ref())
-            .flat_map(|extra| &extra.vitals.0);
-        let samples_bytes: usize = samples.map(|it| it.capacity() * size_of::<u32>()).sum();
+        let extras = self.rows.iter().filter_map(|row| row.extra.as_ref());
+        let samples_bytes: usize = extras
+            .map(|extra| {
+                let vitals: usize = extra.vitals.0.iter().map(Vec::capacity).sum();
+                vitals * size_of::<u32>() + extra.order_marks.capacity() * size_of::<u64>()
+            })
+            .sum();
         let mut is_compact = false;
         loop {
-            let bytes: usize = self.lists().map(|ids| ids.memory_bytes()).sum();
-            // Compacted lists must leave room, or every further window would sort them again.
+            let bytes = self.ids.memory_bytes();
+            // Compacted lists must leave room, or every further window would compact them again.
             if bytes <= bytes_max - usize::from(is_compact) * (bytes_max / 4)
                 && memory.resize(bytes + samples_bytes).is_ok()
             {
                 return Ok(());
             }
-            if is_compact {
-                self.id_range = narrow(&self.id_range).ok_or(ScanError::TooManyEvents)?;
+            if !is_compact {
+                self.ids.compact();
+            } else if !self.ids.narrow() {
+                return Err(ScanError::TooManyEvents);
             }
-            self.compact_ids();
-            self.lists().for_each(DistinctIds::shrink_to_fit);
             is_compact = true;
         }
-    }
-
-    pub(crate) fn compact_ids(&mut self) {
-        let range = self.id_range.clone();
-        self.lists().for_each(|ids| ids.compact(&range));
-    }
-
-    fn lists(&mut self) -> impl Iterator<Item = &mut DistinctIds> {
-        self.rows
-            .iter_mut()
-            .flat_map(|row| [&mut row.ids.visitors, &mut row.ids.users])
     }
 
     /// Returns the extra sums of a row, or `None` outside the range.
@@ -275,11 +271,7 @@ impl RowAccumulator {
         let index = *self.index_by_key.entry(key).or_insert(next);
         if index == next {
             self.hidden_rows += usize::from(bucket >= NEVER);
-            self.rows.push(RowDetails {
-                group,
-                extra: None,
-                ids: RowIds::default(),
-            });
+            self.rows.push(RowDetails { group, extra: None });
             self.counts.push(Counts {
                 bucket,
                 ..Counts::default()
@@ -288,33 +280,42 @@ impl RowAccumulator {
         index
     }
 
-    pub(crate) fn finish(self, groups: &Groups) -> impl Iterator<Item = (ScanRow, RowIds)> {
-        let rows = self.rows.into_iter().zip(self.counts);
-        let rows = rows.filter(|(_, counts)| counts.bucket < NEVER);
-        rows.map(|(row, counts)| {
-            (
+    /// Returns the ids, and the rows in the order of their sets. A row outside the range is `None`.
+    pub(crate) fn finish(
+        self,
+        groups: &Groups,
+    ) -> (DistinctIds, impl Iterator<Item = Option<ScanRow>>) {
+        let rows = self.rows.into_iter().zip(self.counts).map(|(row, counts)| {
+            (counts.bucket < NEVER).then(|| {
                 row.extra
-                    .unwrap_or_default()
-                    .into_row(counts, groups.values(row.group)),
-                row.ids,
-            )
-        })
+                    .map_or_else(ExtraSums::default, |it| *it)
+                    .into_row(counts, groups.values(row.group))
+            })
+        });
+        (self.ids, rows)
     }
 
     /// Returns and resets the only row of a query with one bucket and no groups.
     #[inline]
-    pub(crate) fn take_total(&mut self) -> ScanRow {
+    pub(crate) fn take_total(&mut self) -> &ScanRow {
         let found = self
             .rows
             .iter_mut()
             .zip(&mut self.counts)
             .find(|(_, counts)| counts.bucket == 0);
         let (extra, counts) = found
-            .map(|(row, counts)| (row.extra.as_deref_mut(), take(counts)))
+            .map(|(row, counts)| (row.extra.take(), take(counts)))
             .unwrap_or_default();
-        extra
-            .map(take)
-            .unwrap_or_default()
-            .into_row(counts, Vec::new())
+        let (total, had_extra) = &mut self.total;
+        if std::mem::replace(had_extra, extra.is_some()) || *had_extra {
+            *total = extra.unwrap_or_default().into_row(counts, Vec::new());
+        } else {
+            // Building a whole row takes as long as counting its visit.
+            let cell = &mut total.cell;
+            (cell.events, cell.pageviews, cell.visits) =
+                (counts.events, counts.pageviews, counts.visits.into());
+            total.visitors = (counts.visit > 0).into();
+        }
+        total
     }
 }

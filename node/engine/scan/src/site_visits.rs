@@ -9,10 +9,10 @@ use std::{
 };
 
 use ringtail_analytics::{
-    DAY_MS, HOUR_MS, NO_VALUE, RowError, StateError,
+    HOUR_MS, NO_VALUE, RowError, StateError,
     block::{BlockSegment, Excerpt, IdMap, VISIT_HOURS_MAX, VisitBlock},
 };
-use ringtail_proto::{Reservation, SiteRow, UnixMillis};
+use ringtail_proto::{HourStart, Reservation, SiteRow, UnixMillis};
 use smallvec::SmallVec;
 
 use crate::{
@@ -36,7 +36,7 @@ pub(crate) struct SiteVisits {
     stored: Range<usize>,
     /// See [`WindowPlan::near`].
     near: Range<i64>,
-    period: Range<i64>,
+    pub(crate) period: Range<i64>,
     pub(crate) range: Range<i64>,
     pub(crate) people: Option<Arc<People>>,
     /// If this is set, scans sum revenue in the reporting currency.
@@ -47,16 +47,30 @@ pub(crate) struct SiteVisits {
     pub(crate) histories: VisitNumbers,
     /// Whether the first source of some person was folded into the remainder.
     pub(crate) lacks_first_sources: bool,
-    /// Whether some blocks lack the titles, search terms, items and Web Vitals of their events.
-    pub(crate) lacks_descriptions: bool,
-    /// The joined days among the stored hours. They hold their own reservations.
-    _days: Vec<Arc<DerivedBlocks>>,
-    /// The excerpts by day, which also do.
-    excerpts: Vec<(i64, Arc<DerivedBlocks>)>,
+    /// The excerpts by day. They hold their own reservations.
+    excerpts: Vec<(HourStart, Arc<DerivedBlocks>)>,
     _memory: Reservation,
 }
 
 impl SiteVisits {
+    /// Returns a window without visits.
+    pub(crate) fn empty(source: &ScanSource<'_>) -> Self {
+        Self {
+            blocks: Vec::new(),
+            stored: 0..0,
+            near: 0..0,
+            period: 0..0,
+            range: 0..0,
+            people: None,
+            converter: None,
+            spans_in_memory: IdMap::default(),
+            histories: VisitNumbers::default(),
+            lacks_first_sources: false,
+            excerpts: Vec::new(),
+            _memory: source.cache.memory.reservation(),
+        }
+    }
+
     pub(crate) fn load(
         source: &ScanSource<'_>,
         plan: WindowPlan,
@@ -70,30 +84,9 @@ impl SiteVisits {
         let mut blocks = Vec::from_iter(hot.blocks.into_iter().map(Arc::new));
         source.count_read(memory_bytes(&blocks))?;
         let first_stored = blocks.len();
-        blocks.extend(plan.hours);
-        let (memory, mut days) = (source.reserve(memory_bytes(&blocks))?, Vec::new());
-        if let BlockForm::Visits { with_descriptions } = plan.form {
-            for day in plan.days.clone() {
-                let joined = source.excerpt(Excerpt::Visits { with_descriptions }, day)?;
-                source.count_read(joined.reserved_bytes())?;
-                blocks.extend(
-                    joined
-                        .blocks
-                        .iter()
-                        .filter(|it| overlaps(it.run_span, &plan.range))
-                        .cloned(),
-                );
-                days.push(joined);
-            }
-        }
+        blocks.extend(plan.blocks);
         let mut visits = Self {
-            _memory: memory,
-            lacks_descriptions: !days.is_empty()
-                && plan.form
-                    == BlockForm::Visits {
-                        with_descriptions: false,
-                    },
-            _days: days,
+            _memory: source.reserve(memory_bytes(&blocks))?,
             stored: first_stored..blocks.len(),
             blocks,
             near: plan.near,
@@ -102,9 +95,7 @@ impl SiteVisits {
             people: people.cloned(),
             converter: converter.cloned(),
             spans_in_memory: hot.spans_reaching_store,
-            histories: VisitNumbers::default(),
-            lacks_first_sources: false,
-            excerpts: Vec::new(),
+            ..Self::empty(source)
         };
         let excerpt = if plan.form == BlockForm::Sales {
             visits.add_excerpts(
@@ -161,16 +152,35 @@ impl SiteVisits {
         if first_ms > last_ms {
             return Ok(());
         }
-        let first_hour = source.view.zone().hour_of(UnixMillis(first_ms));
-        for day in first_hour.0.div_euclid(DAY_MS)..=last_ms.div_euclid(DAY_MS) {
+        let zone = source.view.zone();
+        let first_day = zone.day_of(UnixMillis(zone.hour_of(UnixMillis(first_ms)).0));
+        let days =
+            std::iter::successors(Some(first_day), |day| Some(zone.day_end(UnixMillis(day.0))));
+        for day in days.take_while(|day| day.0 <= last_ms) {
             if self.excerpts.iter().all(|(known, _)| *known != day) {
                 let found = source.excerpt(excerpt, day)?;
                 source.count_read(found.reserved_bytes())?;
-                self.blocks.extend_from_slice(&found.blocks);
+                self.blocks.extend(
+                    found
+                        .blocks
+                        .iter()
+                        .filter(|it| overlaps(it.run_span, &self.range))
+                        .cloned(),
+                );
                 self.excerpts.push((day, found));
             }
         }
         Ok(())
+    }
+
+    /// Returns the indexes of the segments of a decompressed block that can be [needed](Self::is_needed).
+    pub(crate) fn candidates(&self, block: usize) -> Range<usize> {
+        let segments = self.blocks.get(block).map_or(&[][..], |it| it.segments());
+        if !self.stored.contains(&block) {
+            return 0..segments.len();
+        }
+        let position = |ms| segments.partition_point(|it| it.hour.0 < ms);
+        position(self.near.start)..position(self.near.end)
     }
 
     /// Returns whether a segment's run overlaps the window, and this copy of the segment counts. Memory takes
@@ -211,12 +221,13 @@ impl SiteVisits {
 
     /// Returns the history of the visit with this segment.
     #[inline]
-    pub(crate) fn history(&self, segment: &BlockSegment) -> ValueRef {
+    pub(crate) fn history(&self, segment: &SegmentRef<'_>) -> ValueRef {
         ValueRef {
             block: self.blocks.len() as u32 - 1,
             id: self
                 .histories
-                .get(&(segment.visitor, segment.run.0))
+                .get(segment.block_index as usize)
+                .and_then(|ids| ids.get(segment.number as usize))
                 .copied()
                 .unwrap_or(NO_VALUE),
         }

@@ -1,17 +1,12 @@
 //! The stored data of one site as a query reads it: through the cache, and within the query's limits.
 
-use std::{
-    ops::{ControlFlow, Range},
-    sync::{
-        Arc, Mutex, PoisonError,
-        atomic::{AtomicUsize, Ordering::Relaxed},
-    },
+use std::sync::{
+    Arc, Mutex, PoisonError,
+    atomic::{AtomicUsize, Ordering::Relaxed},
 };
 
-use ringtail_analytics::{DAY_MS, SiteView, block::VisitBlock};
-use ringtail_proto::{
-    Generation, HourStart, LogIndex, Reservation, RowReader, SiteGeneration, SiteRow,
-};
+use ringtail_analytics::{SiteView, block::VisitBlock};
+use ringtail_proto::{Generation, Reservation, RowReader, SiteGeneration};
 
 use crate::{
     ScanCache, ScanError, UserLinks,
@@ -146,56 +141,6 @@ impl ScanSource<'_> {
         };
         self.cache
             .derived(&(self.site(), key), keep_waiting, compute)
-    }
-
-    /// Calls `each` for the stored hours that begin in a range, in order, until it breaks.
-    pub(crate) fn for_each_hour(
-        &self,
-        range: Range<i64>,
-        mut each: impl FnMut(Arc<VisitBlock>) -> Result<ControlFlow<()>, ScanError>,
-    ) -> Result<(), ScanError> {
-        let (end, mut outcome) = (range.end.min(self.view.hot_from().0), Ok(()));
-        if range.start >= end {
-            return outcome;
-        }
-        let mut read = |row, bytes| {
-            let block =
-                self.cache
-                    .hour(self.view.site(), row, &bytes, self.read_bytes.load(Relaxed))?;
-            self.count_read(block.memory_bytes())?;
-            // An erasure can leave an hour without visits.
-            if block.segment_count() == 0 {
-                Ok(ControlFlow::Continue(()))
-            } else {
-                each(block)
-            }
-        };
-        let [first, last] = [range.start, end - 1].map(|ms| SiteRow::Rows(HourStart(ms)));
-        let listed = self.rows.range(first, last, &mut |row, bytes| {
-            read(row, bytes).unwrap_or_else(|error| {
-                outcome = Err(error);
-                ControlFlow::Break(())
-            })
-        });
-        listed.map_err(|error| ScanError::Rows(error.into()))?;
-        outcome
-    }
-
-    /// Returns the stored hours that begin in a range.
-    pub(crate) fn hours(&self, range: Range<i64>) -> Result<Vec<Arc<VisitBlock>>, ScanError> {
-        let mut blocks = Vec::new();
-        self.for_each_hour(range, |block| {
-            blocks.push(block);
-            Ok(ControlFlow::Continue(()))
-        })?;
-        Ok(blocks)
-    }
-
-    /// Returns the stored part of a UTC day, which is counted from 1970, and its version.
-    pub(crate) fn stored_day(&self, day: i64) -> (Range<i64>, LogIndex) {
-        let range = day * DAY_MS..((day + 1) * DAY_MS).min(self.view.hot_from().0);
-        let version = self.view.last_rewrite_before(HourStart(range.end));
-        (range, version)
     }
 
     pub(crate) fn site(&self) -> SiteGeneration {

@@ -158,6 +158,7 @@ impl UserLinks {
 
     /// Returns the key of the user who had a device in a period.
     #[must_use]
+    #[inline]
     pub fn user_at(&self, visitor: u64, period: (i64, i64)) -> Option<u64> {
         let only = self.table_of(visitor).only_users.get(&visitor)?;
         only.map(NonZeroU64::get)

@@ -92,7 +92,11 @@ impl IndexPart {
     ) -> Result<Self, ScanError> {
         let memory = source.cache.memory.child(bytes_max).reservation();
         let (mut visits, sources) = read_indexed_visits(source, range, visitors, &memory)?;
-        visits.sort_unstable_by_key(|visit| (visit.owner, visit.run_first_ms));
+        // Two sorts by one integer are faster than one by both.
+        visits.sort_unstable_by_key(|visit| visit.owner);
+        for own in visits.chunk_by_mut(|one, other| one.owner == other.owner) {
+            own.sort_unstable_by_key(|visit| visit.run_first_ms);
+        }
         let slots = visits.len() / VISITS_PER_SLOT + 1;
         let mut directory = Vec::with_capacity(slots + 1);
         for (position, visit) in (0..).zip(&visits) {
@@ -188,9 +192,9 @@ impl VisitIndex {
         for part in &self.0 {
             let slot = part.slot(owner).unwrap_or_default();
             let later = slot
-                .iter()
-                .skip(slot.partition_point(|visit| visit.owner < owner));
-            for visit in later.take_while(|visit| visit.owner == owner) {
+                .get(slot.partition_point(|visit| visit.owner < owner)..)
+                .unwrap_or_default();
+            for visit in later.iter().take_while(|visit| visit.owner == owner) {
                 let source = part
                     .sources
                     .get((visit.source_and_flags % IndexedVisit::CONTINUES_RUN) as usize);

@@ -1,6 +1,12 @@
 //! The course of a scan: each thread counts the visits of some windows, and then their rows are merged.
 
-use std::sync::Arc;
+use std::{
+    ops::Range,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+};
 
 use hashbrown::HashMap;
 use ringtail_proto::{Reservation, Text};
@@ -8,10 +14,10 @@ use smallvec::SmallVec;
 
 use crate::{
     Field, People, RevenueConverter, ScanError, ScanQuery, ScanResult, ScanRow, ScanSource,
-    distinct::{DistinctIds, IdRange},
+    distinct::{DistinctIds, ID_BINS},
     evaluator::SegmentMatch,
     fold::{ScanFold, Tallies},
-    rows::RowIds,
+    selection::Selections,
     site_visits::SiteVisits,
     whole_visits::{SegmentLocation, SegmentRef, for_each_visit},
     windows::{BlockForm, Windows},
@@ -70,28 +76,31 @@ impl<'a> Scan<'a> {
         let periods = buckets.map(|(first, last)| first.start.0..last.end.0);
         let form = if self.query.needs_only_sales() {
             BlockForm::Sales
+        } else if self.query.needs_descriptions() {
+            BlockForm::Hours
         } else {
-            BlockForm::Visits {
-                with_descriptions: self.query.needs_descriptions(),
-            }
+            BlockForm::Joined
         };
-        let mut next_id = Some(0);
-        while let Some(first_id) = next_id {
-            let windows = Windows::new(source, periods.as_slice(), form);
-            let threads =
-                source.on_threads(|| self.count_windows(source, &windows, first_id..=u64::MAX))?;
-            let last_id = threads
+        let selections = Selections::new(source, self.query);
+        let mut first_bin = 0;
+        while first_bin < ID_BINS {
+            let windows =
+                Windows::new(source, periods.as_slice(), form).with_selections(selections.as_ref());
+            let threads = source.on_threads(|| {
+                self.count_windows(source, &windows, selections.as_ref(), first_bin)
+            })?;
+            let end = threads
                 .iter()
-                .map(|(tallies, ..)| *tallies.rows.id_range.end())
+                .map(|(tallies, ..)| tallies.rows.ids.kept.end)
                 .min()
-                .unwrap_or(u64::MAX);
+                .unwrap_or(ID_BINS);
             merge(
                 threads,
-                first_id..=last_id,
+                first_bin..end,
                 (&mut result, &mut positions),
                 source,
             )?;
-            next_id = last_id.checked_add(1);
+            first_bin = end;
         }
         Ok(result)
     }
@@ -100,11 +109,13 @@ impl<'a> Scan<'a> {
         &self,
         source: &ScanSource<'_>,
         windows: &Windows<'_>,
-        id_range: IdRange,
+        selections: Option<&Selections<'_>>,
+        first_bin: usize,
     ) -> Result<ThreadRows, ScanError> {
         let mut tallies = Tallies::new(self.query);
         tallies.rows.merged_into = self.merged_into.to_vec();
-        (tallies.rows.lists_visitors, tallies.rows.id_range) = (self.counts_visitors, id_range);
+        (tallies.rows.lists_visitors, tallies.rows.ids.kept.start) =
+            (self.counts_visitors, first_bin);
         let (rows_memory, ids_memory) = (source.reserve(0)?, source.reserve(0)?);
         // The fold of each window takes the tallies, and returns them.
         let mut idle = Some(tallies);
@@ -112,7 +123,7 @@ impl<'a> Scan<'a> {
             let visits = SiteVisits::load(source, plan, self.people, self.converter)?;
             let tallies = idle.take().expect("the last fold has returned the tallies");
             let mut fold = ScanFold::resume(self.query, &visits, source.is_cancelled, tallies);
-            count_window(&mut fold, &visits, |tallies| {
+            count_window(&mut fold, &visits, selections, |tallies| {
                 source.check_rows(tallies.rows.len())?;
                 Ok(rows_memory.resize(tallies.rows_bytes())?)
             })?;
@@ -121,7 +132,7 @@ impl<'a> Scan<'a> {
                 .limit_ids(&ids_memory, source.limits.ids_bytes_max)
         })?;
         let mut tallies = idle.expect("the last fold has returned the tallies");
-        tallies.rows.compact_ids();
+        tallies.rows.ids.flush();
         Ok((tallies, rows_memory, ids_memory))
     }
 }
@@ -129,6 +140,7 @@ impl<'a> Scan<'a> {
 fn count_window(
     fold: &mut ScanFold<'_>,
     visits: &SiteVisits,
+    selections: Option<&Selections<'_>>,
     check: impl Fn(&Tallies) -> Result<(), ScanError>,
 ) -> Result<(), ScanError> {
     let mut counted = 0;
@@ -144,7 +156,16 @@ fn count_window(
     for (index, block) in visits.blocks.iter().enumerate() {
         check(&fold.tallies)?;
         let passes = fold.prefilter(index)?;
-        for ((number, segment), passes) in (0..).zip(block.segments()).zip(passes) {
+        if let Some(selections) = selections {
+            // A cancellation makes the prefilter wrong.
+            check(&fold.tallies)?;
+            selections.insert(block, &passes);
+        }
+        let candidates = visits.candidates(index);
+        let segments = block.segments().get(candidates.clone()).unwrap_or_default();
+        let numbered = (candidates.start as u32..).zip(segments);
+        for ((number, segment), &passes) in numbered.zip(passes.get(candidates).unwrap_or_default())
+        {
             let is_whole = segment.has_whole_run();
             if is_whole && passes == SegmentMatch::No || !visits.is_needed(index, segment) {
                 continue;
@@ -184,13 +205,13 @@ fn count_window(
 /// Adds the rows of one pass to the result. The passes after the first only add distinct ids.
 fn merge(
     threads: Vec<ThreadRows>,
-    id_range: IdRange,
+    bins: Range<usize>,
     (result, positions): (&mut ScanResult, &mut RowPositions),
     source: &ScanSource<'_>,
 ) -> Result<(), ScanError> {
-    let is_first_pass = *id_range.start() == 0;
-    let has_distinct_rows = threads.len() == 1 && id_range == (0..=u64::MAX);
-    let (mut lists, mut lists_memory) = (Vec::<(usize, RowIds)>::new(), Vec::new());
+    let is_first_pass = bins.start == 0;
+    let has_distinct_rows = threads.len() == 1 && bins.len() == ID_BINS;
+    let (mut lists, mut lists_memory) = (Vec::new(), Vec::new());
     for (tallies, rows_memory, ids_memory) in threads {
         lists_memory.push(ids_memory);
         if is_first_pass {
@@ -199,7 +220,15 @@ fn merge(
             result.lacks_values |= tallies.lacks_values;
             result.memory.push(rows_memory);
         }
-        for (row, ids) in tallies.rows.finish(&tallies.groups) {
+        result
+            .rows
+            .reserve(tallies.rows.len().saturating_sub(result.rows.len()));
+        let ((ids, rows), mut sets) = (tallies.rows.finish(&tallies.groups), Vec::new());
+        for row in rows {
+            let Some(row) = row else {
+                sets.extend([None; 2]);
+                continue;
+            };
             let next = result.rows.len();
             let position = if has_distinct_rows {
                 next
@@ -214,19 +243,26 @@ fn merge(
                 Some(_) => {}
                 None => result.rows.push(ScanRow { visitors: 0, ..row }),
             }
-            lists.push((position, ids));
+            sets.extend([0, 1].map(|set| Some(2 * position as u32 + set)));
             source.check_rows(result.rows.len())?;
         }
+        lists.push((ids, sets));
     }
-    lists.sort_unstable_by_key(|(position, _)| *position);
-    for (row, lists) in result
-        .rows
-        .iter_mut()
-        .zip(lists.chunk_by(|one, other| one.0 == other.0))
-    {
-        row.visitors +=
-            DistinctIds::count(lists.iter().map(|(_, ids)| &ids.visitors), *id_range.end());
-        row.users += DistinctIds::count(lists.iter().map(|(_, ids)| &ids.users), *id_range.end());
+    if lists.iter().all(|(ids, _)| ids.memory_bytes() == 0) {
+        return Ok(());
+    }
+    let (next_bin, sets) = (AtomicUsize::new(bins.start), 2 * result.rows.len());
+    let counts = source.on_threads(|| {
+        let own = std::iter::repeat_with(|| next_bin.fetch_add(1, Relaxed))
+            .take_while(|bin| *bin < bins.end && source.check().is_ok());
+        let counts = DistinctIds::count(&lists, own, sets);
+        source.check().map(|()| counts)
+    })?;
+    for counts in counts {
+        for (row, [visitors, users]) in result.rows.iter_mut().zip(counts.as_chunks().0) {
+            row.visitors += visitors;
+            row.users += users;
+        }
     }
     Ok(())
 }

@@ -4,11 +4,15 @@ use std::sync::Arc;
 
 use ringtail_analytics::{
     HOUR_MS, ValueId,
-    block::{BlockSegment, UnlistedEvents, VISIT_HOURS_MAX, VisitBlock},
+    block::{BlockSegment, Details, UnlistedEvents, VISIT_HOURS_MAX, VisitBlock},
 };
 use smallvec::SmallVec;
 
-use crate::{event_set::EventSet, query::ScanError, refs::ValueRef};
+use crate::{
+    event_set::{EventSet, MatchBitmaps},
+    query::ScanError,
+    refs::ValueRef,
+};
 
 /// The location of a segment, preceded by the fields that sort the segments of a visit together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,7 +45,7 @@ pub(crate) struct SegmentRef<'a> {
     pub(crate) block: &'a VisitBlock,
     pub(crate) segment: &'a BlockSegment,
     /// The index of the segment in the block.
-    number: u32,
+    pub(crate) number: u32,
 }
 
 impl<'a> SegmentRef<'a> {
@@ -59,6 +63,20 @@ impl<'a> SegmentRef<'a> {
     /// Returns the segment's listed events, in order.
     pub(crate) fn events(&self) -> impl Iterator<Item = EventSet> {
         EventSet::for_range(self.block_index, self.segment.positions())
+    }
+
+    /// Returns whether the details of a listed event satisfy a predicate, whose results `bitmaps` caches.
+    #[inline]
+    pub(crate) fn has_details(
+        &self,
+        bitmaps: &mut MatchBitmaps,
+        predicate: fn(&Details) -> bool,
+    ) -> bool {
+        self.events().any(|events| {
+            !bitmaps
+                .matching(events, || self.block.details_bitmap(predicate))
+                .is_empty()
+        })
     }
 
     /// Returns the segment's unlisted events.

@@ -9,43 +9,38 @@ use ringtail_analytics::{
     DAY_MS, HOUR_MS,
     block::{Excerpt, VisitBlock},
 };
-use ringtail_proto::UnixMillis;
+use ringtail_proto::{HourStart, UnixMillis};
 
 use crate::{
     ScanError, ScanSource,
-    joined_days::{DayChooser, Stretch},
+    selection::Selections,
+    stored_blocks::{Flow, StoredPart},
 };
 
 /// The latest stored hours are often rewritten, because of late events and ongoing visits.
 const STABLE_AFTER_MS: i64 = 6 * HOUR_MS;
-/// A shorter period is read hour by hour.
-const JOINED_PERIOD_MS_MIN: i64 = 12 * HOUR_MS;
 /// The length of a window of sales.
 const SALES_WINDOW_MS: i64 = 8 * DAY_MS;
 
 /// The form in which a query reads stored visits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BlockForm {
-    /// One block for each hour, or for each small day that is read repeatedly.
-    Visits {
-        /// See [`Excerpt::Visits`].
-        with_descriptions: bool,
-    },
+    /// The rows of single hours, which alone have the titles, search terms, items and Web Vitals of all events.
+    Hours,
+    /// Joined days where they exist.
+    Joined,
     /// Only the parts in [`Excerpt::Sales`].
     Sales,
 }
 
 /// A part of a period, with the stored hours in and around it. They are not decompressed yet.
-#[derive(Clone)]
 pub(crate) struct WindowPlan {
     /// The position among all windows of the query.
     pub(crate) number: usize,
     pub(crate) period: Range<i64>,
     pub(crate) range: Range<i64>,
-    pub(crate) hours: Vec<Arc<VisitBlock>>,
-    /// The UTC days that the window reads as joined blocks instead of `hours`.
-    pub(crate) days: Range<i64>,
-    /// Segments in this range come from `hours` or `days`, and all others from excerpts.
+    pub(crate) blocks: Vec<Arc<VisitBlock>>,
+    /// Segments in this range come from `blocks`, and all others from excerpts.
     pub(crate) near: Range<i64>,
     pub(crate) form: BlockForm,
 }
@@ -56,14 +51,14 @@ pub(crate) struct Windows<'a>(Mutex<Cursor<'a>>);
 struct Cursor<'a> {
     source: &'a ScanSource<'a>,
     form: BlockForm,
-    days: DayChooser<'a>,
+    selections: Option<&'a Selections<'a>>,
     /// The current period and the later ones.
     periods: &'a [Range<i64>],
     /// The start of the next window, unless that is the first of its period.
     next_ms: Option<i64>,
     taken: usize,
-    /// The stored hours that begin in `loaded`. Neighbouring windows share them, so that each is decompressed once.
-    hours: Vec<Arc<VisitBlock>>,
+    /// The blocks of the stored hours that begin in `loaded`. Neighbouring windows share them, so that each is decompressed once.
+    blocks: Vec<Arc<VisitBlock>>,
     loaded: Range<i64>,
 }
 
@@ -76,13 +71,19 @@ impl<'a> Windows<'a> {
         Self(Mutex::new(Cursor {
             source,
             form,
-            days: DayChooser::new(source),
             periods,
             next_ms: None,
+            selections: None,
             taken: 0,
-            hours: Vec::new(),
+            blocks: Vec::new(),
             loaded: 0..0,
         }))
+    }
+
+    /// Makes the windows read cached selections instead of their blocks.
+    pub(crate) fn with_selections(self, selections: Option<&'a Selections<'a>>) -> Self {
+        self.cursor().selections = selections;
+        self
     }
 
     /// Calls `each` for windows until none is left. An error also stops the other threads.
@@ -94,13 +95,6 @@ impl<'a> Windows<'a> {
         windows
             .try_for_each(|plan| each(plan?))
             .inspect_err(|_| self.cursor().periods = &[])
-    }
-
-    /// Makes the remaining windows keep the titles, search terms, items and Web Vitals.
-    pub(crate) fn require_descriptions(&self) {
-        if let BlockForm::Visits { with_descriptions } = &mut self.cursor().form {
-            *with_descriptions = true;
-        }
     }
 
     fn cursor(&self) -> MutexGuard<'_, Cursor<'a>> {
@@ -121,7 +115,7 @@ impl Cursor<'_> {
                 return self.plan(period).map(Some);
             }
             (self.periods, self.next_ms) = (later, None);
-            self.forget_hours();
+            (self.blocks, self.loaded) = (Vec::new(), 0..0);
         }
         Ok(None)
     }
@@ -129,38 +123,18 @@ impl Cursor<'_> {
     fn plan(&mut self, period: Range<i64>) -> Result<WindowPlan, ScanError> {
         let start = self.next_ms.unwrap_or(period.start);
         let stored_end = period.end.min(self.source.view.hot_from().0);
-        let (is_joined, end) = match self.form {
-            BlockForm::Sales => (
-                false,
-                (start.div_euclid(SALES_WINDOW_MS) + 1) * SALES_WINDOW_MS,
-            ),
-            BlockForm::Visits { with_descriptions } => {
-                let is_long = start < stored_end
-                    && period.end.saturating_sub(period.start) >= JOINED_PERIOD_MS_MIN;
-                let chosen = is_long
-                    .then(|| self.days.choose(&(start..stored_end), with_descriptions))
-                    .transpose()?;
-                match chosen.unwrap_or(Stretch::Hours { end_ms: stored_end }) {
-                    Stretch::Hours { end_ms } => (false, self.load_own_hours(start..end_ms)?),
-                    Stretch::Joined { end_ms } => (true, end_ms),
-                }
-            }
+        let end = match self.form {
+            BlockForm::Sales => (start.div_euclid(SALES_WINDOW_MS) + 1) * SALES_WINDOW_MS,
+            BlockForm::Hours | BlockForm::Joined => self.load_own_hours(start..stored_end)?,
         };
         // The last window also takes the hours in memory.
         let range = start..if end < stored_end { end } else { period.end };
-        let (days, near) = if is_joined {
-            self.forget_hours();
-            let near = self.reach_of_short_runs(&range);
-            let last_ms = near.end.min(self.source.view.hot_from().0) - 1;
-            let days = near.start.div_euclid(DAY_MS)..last_ms.div_euclid(DAY_MS) + 1;
-            (days.clone(), days.start * DAY_MS..days.end * DAY_MS)
-        } else if self.form == BlockForm::Sales {
-            (0..0, 0..0)
-        } else {
-            (0..0, self.load_neighbours(&range)?)
+        let near = match self.form {
+            BlockForm::Sales => 0..0,
+            BlockForm::Hours | BlockForm::Joined => self.load_neighbours(&range)?,
         };
-        let hours = self
-            .hours
+        let blocks = self
+            .blocks
             .iter()
             .filter(|block| overlaps(block.run_span, &range))
             .cloned()
@@ -170,65 +144,89 @@ impl Cursor<'_> {
             number: self.taken,
             period,
             range,
-            hours,
-            days,
+            blocks,
             near,
             form: self.form,
         })
     }
 
-    fn forget_hours(&mut self) {
-        (self.hours, self.loaded) = (Vec::new(), 0..0);
-    }
-
-    /// Returns the range in which the hours of a window's short runs begin.
-    fn reach_of_short_runs(&self, window: &Range<i64>) -> Range<i64> {
-        let first = UnixMillis(window.start - Excerpt::SHORT_RUN_MS_MAX);
-        self.source.view.zone().hour_of(first).0
-            ..window.end.saturating_add(Excerpt::SHORT_RUN_MS_MAX)
-    }
-
     /// Loads the first hours of a range until they fill a window, and returns their end.
     fn load_own_hours(&mut self, range: Range<i64>) -> Result<i64, ScanError> {
-        let (source, zone) = (self.source, self.source.view.zone());
-        let first_hour = zone.hour_of(UnixMillis(range.start)).0;
+        let first_hour = self.source.view.zone().hour_of(UnixMillis(range.start)).0;
         if self.loaded.is_empty() {
             self.loaded = first_hour..first_hour;
         }
-        let own = self.hours.iter().filter(|block| block.hour.0 >= first_hour);
-        let mut bytes: usize = own.map(|block| block.memory_bytes()).sum();
-        if bytes < source.limits.window_bytes {
-            let unread = self.loaded.end..range.end;
-            self.loaded.end = self.loaded.end.max(range.end);
-            source.for_each_hour(unread, |block| {
-                let end = zone.hour_end(block.hour).0;
-                bytes += block.memory_bytes();
-                self.hours.push(block);
-                if bytes < source.limits.window_bytes {
-                    return Ok(ControlFlow::Continue(()));
-                }
-                self.loaded.end = end;
-                Ok(ControlFlow::Break(()))
-            })?;
+        let own = self
+            .blocks
+            .iter()
+            .filter(|block| block.hour.0 >= first_hour);
+        let bytes: usize = own.map(|block| block.memory_bytes()).sum();
+        if bytes < self.source.limits.window_bytes {
+            self.load(
+                self.loaded.end..range.end,
+                self.source.limits.window_bytes - bytes,
+            )?;
         }
         Ok(self.loaded.end)
+    }
+
+    /// Loads the hours of a range that borders on those already loaded, until their size reaches `bytes_max`.
+    fn load(&mut self, range: Range<i64>, bytes_max: usize) -> Result<(), ScanError> {
+        let (source, mut bytes) = (self.source, 0);
+        let mut add = |block: Arc<VisitBlock>| -> Flow {
+            let end = source
+                .view
+                .zone()
+                .hour_end(HourStart(block.span().end - HOUR_MS))
+                .0;
+            self.loaded = self.loaded.start.min(block.hour.0)..self.loaded.end.max(end);
+            bytes += block.memory_bytes();
+            self.blocks.push(block);
+            Ok(if bytes < bytes_max {
+                ControlFlow::Continue(())
+            } else {
+                ControlFlow::Break(())
+            })
+        };
+        let flow =
+            if self.form == BlockForm::Hours {
+                source.for_each_hour(range.clone(), add)?
+            } else {
+                source.for_each_part(Excerpt::Visits, self.selections, range.clone(), |part| {
+                    match part {
+                        StoredPart::Hours(hours) => source.for_each_hour(hours, &mut add),
+                        StoredPart::Joined(block) => add(block),
+                    }
+                })?
+            };
+        if flow.is_continue() && !range.is_empty() {
+            self.loaded = self.loaded.start.min(range.start)..self.loaded.end.max(range.end);
+        }
+        Ok(())
     }
 
     /// Loads the hours into which the short runs of a window extend, and returns the range that such runs can reach.
     fn load_neighbours(&mut self, window: &Range<i64>) -> Result<Range<i64>, ScanError> {
         let zone = self.source.view.zone();
         let hour_of = |ms| zone.hour_of(UnixMillis(ms));
-        let near = self.reach_of_short_runs(window);
-        self.hours.retain(|block| block.span().end > near.start);
-        let Some((first_ms, last_ms)) = run_span(&self.hours, window) else {
+        // Joined hours can reach beyond the window, and so can the runs that their header describes.
+        let own = self
+            .blocks
+            .iter()
+            .filter(|block| has_hour_in(block, window));
+        let own = own.fold(window.clone(), |all, it| {
+            all.start.min(it.hour.0)..all.end.max(it.span().end)
+        });
+        let near = hour_of(own.start - Excerpt::SHORT_RUN_MS_MAX).0
+            ..own.end.saturating_add(Excerpt::SHORT_RUN_MS_MAX);
+        self.blocks.retain(|block| block.span().end > near.start);
+        let Some((first_ms, last_ms)) = run_span(&self.blocks, window) else {
             return Ok(near);
         };
         let start = hour_of(first_ms).0.max(near.start);
         let end = zone.hour_end(hour_of(last_ms.min(near.end - 1))).0;
-        self.hours
-            .splice(0..0, self.source.hours(start..self.loaded.start)?);
-        self.hours.extend(self.source.hours(self.loaded.end..end)?);
-        self.loaded = self.loaded.start.min(start)..self.loaded.end.max(end);
+        self.load(start..self.loaded.start, usize::MAX)?;
+        self.load(self.loaded.end..end, usize::MAX)?;
         Ok(near)
     }
 }

@@ -24,7 +24,7 @@ impl SiteMachine for DropsDedupState {
         rules: &[u8],
         rows: &dyn RowReader,
     ) -> Result<Box<dyn SiteMachineState>, SiteMachineError> {
-        let state = Aggregator.load(site, rules, &IdHidingReader(rows))?;
+        let state = Aggregator::default().load(site, rules, &IdHidingReader(rows))?;
         Ok(Box::new(StateWithoutDedup {
             state,
             started: self.started,
@@ -36,11 +36,11 @@ impl SiteMachine for DropsDedupState {
         site: SiteId,
         rows: &dyn RowReader,
     ) -> Result<Vec<RowWrite>, SiteMachineError> {
-        Aggregator.roll_up(site, rows)
+        Aggregator::default().roll_up(site, rows)
     }
 
     fn visits(&self, row: &[u8]) -> Result<Vec<VisitPart>, SiteMachineError> {
-        Aggregator.visits(row)
+        Aggregator::default().visits(row)
     }
 }
 

@@ -90,7 +90,11 @@ async fn open_partitions(
         metadata_view.hosted_by(node),
         (*metadata_view.slots()).clone(),
     );
-    let machine = core.fault.site_machine(core.clock.now());
+    let ring = core.metadata.view();
+    let machine = ringtail_aggregator::Aggregator::joining_days(move || {
+        ring.has_feature(ringtail_proto::Feature::JoinedDays)
+    });
+    let machine = core.fault.site_machine(machine, core.clock.now());
     let opened = Partitions::open(&core.raft, slots, hosted, machine, deps, options).await;
     let partitions = opened.map_err(ExitError::damaged)?;
     if node == BOOTSTRAP_NODE {

@@ -140,7 +140,7 @@ impl StoreReplacement {
                 damaged,
                 log: Arc::clone(log),
                 archive: archive.clone(),
-                machine: Arc::new(ringtail_aggregator::Aggregator),
+                machine: Arc::new(ringtail_aggregator::Aggregator::default()),
             };
             rebuild
                 .run(named, Arc::clone(store))

@@ -6,7 +6,8 @@ use hashbrown::HashSet;
 
 use super::{
     unlisted::UnlistedEvents,
-    visit_block::{BlockSegment, BlockValues, ColumnSet, VisitBlock},
+    values::BlockValues,
+    visit_block::{BlockSegment, ColumnSet, VisitBlock},
 };
 use crate::{
     HOUR_MS, RowError,
@@ -18,31 +19,22 @@ use crate::{
     visit::{details::Details, remap::Remap},
 };
 
-/// The part of the visits that an excerpt has.
+/// The part of the visits that an excerpt has. The order of the variants is that of the rows of a joined day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Excerpt {
-    /// The events with revenue or an order, and all segments of their runs. It also has the runs with unlisted events.
-    Sales,
     /// The runs that are longer than [`Self::SHORT_RUN_MS_MAX`], with all their events.
     LongRuns,
-    /// All visits. A scan of small hours spends most of its time on their dictionaries, which repeat each other.
-    Visits {
-        /// Whether the events other than sales keep their titles, search terms, items and Web Vitals.
-        with_descriptions: bool,
-    },
+    /// The events with revenue or an order, and all segments of their runs. It also has the runs with unlisted events.
+    Sales,
+    /// All visits, without the titles, search terms, items and Web Vitals of their events.
+    Visits,
 }
 
 impl Excerpt {
     /// The length of the longest run that [`Self::LongRuns`] omits.
     pub const SHORT_RUN_MS_MAX: i64 = 2 * HOUR_MS;
 
-    /// Returns the approximate memory that an hour takes in an excerpt of visits without descriptions.
-    #[must_use]
-    pub fn joined_bytes(hour: &VisitBlock) -> usize {
-        /// The columns of an event, and its share of the dictionary.
-        const EVENT_BYTES: usize = 28;
-        hour.segment_count() * size_of::<BlockSegment>() + hour.events * EVENT_BYTES
-    }
+    pub(super) const ALL: [Self; 3] = [Self::LongRuns, Self::Sales, Self::Visits];
 }
 
 /// Builds an excerpt from consecutive hours.
@@ -70,23 +62,22 @@ impl ExcerptWriter {
         }
     }
 
-    /// Returns true for an hour that is stored by column and for a joined day, unless it follows a clock change of half an hour.
+    /// Returns true for an hour that is stored by column, unless it follows a clock change of half an hour.
     #[must_use]
     pub fn accepts(&self, hour: &VisitBlock) -> bool {
-        (hour.stored.is_some() || hour.is_joined())
+        hour.stored.is_some()
             && self
                 .span
                 .as_ref()
                 .is_none_or(|span| (hour.hour.0 - span.start) % HOUR_MS == 0)
     }
 
-    /// Returns whether an added hour has folded some of the excerpt's values into its remainder.
-    #[must_use]
-    pub const fn has_folded_values(&self) -> bool {
-        self.values.has_folded_values
+    /// Returns the size of the strings in the dictionary.
+    pub(super) const fn text_bytes(&self) -> usize {
+        self.values.texts.bytes()
     }
 
-    /// Adds the next hour or a joined day, which the writer must [accept](Self::accepts).
+    /// Adds the next hour, which the writer must [accept](Self::accepts).
     ///
     /// # Errors
     /// Fails if the hour's row is corrupt.
@@ -109,10 +100,7 @@ impl ExcerptWriter {
         let Some(BlockValues::FromRow(from)) = hour.values() else {
             unreachable!("the hour is stored by column, and was unpacked");
         };
-        let with_descriptions = self.excerpt
-            != Excerpt::Visits {
-                with_descriptions: false,
-            };
+        let with_descriptions = self.excerpt != Excerpt::Visits;
         let mut copier = ValueCopier::new(from, &mut self.values, with_descriptions);
         // The position of each kept event, and its time since the previous one.
         let mut events = Vec::new();
@@ -126,7 +114,7 @@ impl ExcerptWriter {
                         || segment.positions().any(is_kept)
                 }
                 Excerpt::LongRuns => is_long(segment.run),
-                Excerpt::Visits { .. } => true,
+                Excerpt::Visits => true,
             };
             if !is_selected {
                 continue;
@@ -150,14 +138,16 @@ impl ExcerptWriter {
             };
             self.segments.push((copy, unlisted));
         }
+        if events.is_empty() {
+            return Ok(());
+        }
         for (column, numbers) in EventColumn::ALL.into_iter().zip(&mut self.columns) {
-            let stored = hour.column(column);
+            let stored = hour
+                .column(column)
+                .map_or_else(Vec::new, PackedColumn::to_vec);
             numbers.extend(events.iter().map(|(position, step_ms)| match column {
                 EventColumn::Time => *step_ms,
-                _ => copier.number(
-                    column,
-                    stored.and_then(|it| it.get(*position)).unwrap_or_default(),
-                ),
+                _ => copier.number(column, stored.get(*position).copied().unwrap_or_default()),
             }));
         }
         Ok(())

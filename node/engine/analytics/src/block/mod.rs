@@ -1,20 +1,23 @@
 //! Blocks: the visits of one or more hours by column, which is the form in which `ringtail-scan` reads them.
 //!
-//! A block hides where its visits come from: the hot state, or a stored row of any version. This module also exports
-//! the types that describe a block's events. Nothing in it changes a site's state.
+//! A block hides where its visits come from: the hot state, a stored hour of any version, or a joined day. This module also
+//! exports the types that describe a block's events. Nothing in it changes a site's state.
 
 mod excerpt;
 mod hot_blocks;
+mod joined;
 mod unlisted;
+mod values;
 mod visit_block;
 mod writer;
 
 pub use excerpt::{Excerpt, ExcerptWriter};
 pub use hot_blocks::HotBlocks;
+pub(crate) use joined::check_joined_days;
+pub use joined::{JoinLimits, JoinedDay, JoinedDictionary, JoinedHours, join_days};
 pub use unlisted::UnlistedEvents;
-pub use visit_block::{
-    BlockSegment, BlockValues, ColumnSet, ENGAGEMENT, PAGEVIEW, PASSIVE, VisitBlock,
-};
+pub use values::BlockValues;
+pub use visit_block::{BlockSegment, ColumnSet, ENGAGEMENT, PAGEVIEW, PASSIVE, VisitBlock};
 
 pub use crate::{
     id_hash::{IdHash, IdHasher, IdMap, IdSet},

@@ -2,6 +2,7 @@
 //! that predate event lists.
 
 use ringtail_proto::HourStart;
+use serde::{Deserialize, Serialize};
 
 use super::visit_block::{BlockSegment, VisitBlock};
 use crate::{
@@ -13,8 +14,8 @@ use crate::{
     },
 };
 
-/// The unlisted events of one segment.
-#[derive(Clone, Debug)]
+/// The unlisted events of one segment. Joined days store this type, so its fields and their order are a format.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct UnlistedEvents {
     /// Their sums.
     pub totals: SegmentTotals,

@@ -2,7 +2,6 @@
 //! decompressed.
 
 use std::{
-    borrow::Cow,
     ops::Range,
     sync::{Mutex, OnceLock, PoisonError},
 };
@@ -10,10 +9,11 @@ use std::{
 use bytes::Bytes;
 use ringtail_proto::{HourStart, Text};
 
-use super::{unlisted::UnlistedEvents, writer::BlockWriter};
+use super::{
+    joined::JoinedRow, unlisted::UnlistedEvents, values::BlockValues, writer::BlockWriter,
+};
 use crate::{
-    Dimension, NO_VALUE, RowError, ValueId, Values,
-    cell::value_text,
+    NO_VALUE, REMAINDER, RowError, ValueId, Values,
     rows::{
         columns::{PackedColumn, decode_id},
         event_columns::{EventColumn, kind_code},
@@ -44,8 +44,9 @@ pub struct VisitBlock {
     pub run_span: (i64, i64),
     /// The number of events.
     pub events: usize,
-    /// The stored sections. `None` if the block is not from a columnar row, in which case it is already fully decoded.
+    /// The sections of a columnar hour, or of joined hours. A block with neither is already fully decoded.
     pub(super) stored: Option<(Sections, HourHeader)>,
+    pub(super) joined: Option<JoinedRow>,
     /// Held during decompression, so that a second thread waits instead of repeating the work.
     pub(super) unpacking: Mutex<()>,
     pub(super) values: OnceLock<BlockValues>,
@@ -55,15 +56,6 @@ pub struct VisitBlock {
     pub(super) columns: [OnceLock<PackedColumn>; COLUMNS],
     /// The unlisted events of the few segments that have any, sorted by segment index.
     pub(super) unlisted: OnceLock<Vec<(u32, UnlistedEvents)>>,
-}
-
-/// The dictionary of a block.
-#[derive(Clone, Debug)]
-pub enum BlockValues {
-    /// The dictionary of the hot state, or of a row of version 1.
-    InMemory(Values),
-    /// The dictionary of one columnar row, or of several joined ones.
-    FromRow(PackedValues),
 }
 
 /// The segment of an event run in one hour. Offsets are from the start of the hour.
@@ -111,7 +103,7 @@ pub const PASSIVE: u8 = kind_code(EventKind::Custom {
 pub struct ColumnSet {
     columns: [bool; COLUMNS],
     /// Whether the dictionary is needed.
-    with_values: bool,
+    pub(super) with_values: bool,
 }
 
 const COLUMNS: usize = EventColumn::ALL.len();
@@ -146,7 +138,13 @@ impl ColumnSet {
         text_columns.into_iter().any(|column| self.has(column))
     }
 
-    fn has(&self, column: EventColumn) -> bool {
+    /// Returns whether no column is selected.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        !self.columns.contains(&true)
+    }
+
+    pub(super) fn has(&self, column: EventColumn) -> bool {
         self.columns
             .get(column as usize)
             .is_some_and(|needed| *needed)
@@ -198,11 +196,14 @@ impl VisitBlock {
     ///
     /// Fails if the row is corrupt.
     pub fn unpack(&self, needed: &ColumnSet) -> Result<(), RowError> {
-        let Some((sections, header)) = &self.stored else {
-            return Ok(());
-        };
         let _unpacking = self.unpacking.lock();
         let _unpacking = _unpacking.unwrap_or_else(PoisonError::into_inner);
+        let Some((sections, header)) = &self.stored else {
+            return self
+                .joined
+                .as_ref()
+                .map_or(Ok(()), |row| row.unpack(self, needed));
+        };
         if self.segments.get().is_none() {
             let mut segments = read_segments(header, &SegmentColumns::read(sections, header)?);
             for (number, provenance, knows) in read_provenances(sections)? {
@@ -256,7 +257,10 @@ impl VisitBlock {
     pub fn segment_count(&self) -> usize {
         match &self.stored {
             Some((_, header)) => header.segments as usize,
-            None => self.segments().len(),
+            None => self
+                .joined
+                .as_ref()
+                .map_or(self.segments().len(), JoinedRow::segment_count),
         }
     }
 
@@ -264,6 +268,9 @@ impl VisitBlock {
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
         let segments = self.segment_count() * size_of::<BlockSegment>();
+        if let Some(row) = &self.joined {
+            return segments + row.memory_bytes();
+        }
         match &self.stored {
             Some((sections, header)) => {
                 // Kinds, details, engaged times and scroll depths can take almost no space in the row, but take a byte
@@ -279,7 +286,7 @@ impl VisitBlock {
                 let values = match self.values() {
                     Some(BlockValues::FromRow(values)) => values.memory_bytes(),
                     // The dictionary belongs to the site's state.
-                    Some(BlockValues::InMemory(_)) | None => 0,
+                    _ => 0,
                 };
                 let unlisted = self.unlisted.get();
                 let unlisted = unlisted.map_or(0, |unlisted| size_of_val(unlisted.as_slice()));
@@ -288,10 +295,50 @@ impl VisitBlock {
         }
     }
 
-    /// Returns whether the block joins several hours.
+    /// Returns whether the block is an excerpt, which can have several hours.
     #[inline]
-    pub const fn is_joined(&self) -> bool {
+    pub const fn is_excerpt(&self) -> bool {
         self.last_hour.is_some()
+    }
+
+    /// Returns the checksum of the block's row if that belongs to a joined day. Such a block has no folded values.
+    #[must_use]
+    pub fn joined_checksum(&self) -> Option<u64> {
+        Some(self.joined.as_ref()?.checksum)
+    }
+
+    /// Decompresses the block, and returns whether it has folded some of its values into the remainder.
+    pub(super) fn has_folded_values(&self) -> Result<bool, RowError> {
+        self.unpack(&ColumnSet::EVERYTHING)?;
+        let ids = |column| {
+            self.column(column)
+                .into_iter()
+                .flat_map(PackedColumn::occurring)
+                .map(|number| decode_id(*number))
+        };
+        let details = ids(EventColumn::Details).filter_map(|id| self.values()?.details(id));
+        let unlisted = self.unlisted.get().into_iter().flatten();
+        let mut all = [
+            EventColumn::Name,
+            EventColumn::Page,
+            EventColumn::Hostname,
+            EventColumn::Details,
+        ]
+        .into_iter()
+        .flat_map(ids)
+        .chain(details.flat_map(|it| &it.values).map(|it| it.value))
+        .chain(
+            unlisted
+                .flat_map(|(_, it)| [it.views.entry, it.views.exit])
+                .flatten()
+                .map(|it| it.page),
+        )
+        .chain(
+            self.segments()
+                .iter()
+                .flat_map(|it| [it.client, it.geo, it.acquisition]),
+        );
+        Ok(all.any(|id| id == REMAINDER))
     }
 
     /// Returns the time range from the start of the first hour to the end of the last.
@@ -415,28 +462,37 @@ impl VisitBlock {
     }
 
     /// Like [`Self::totals`], but without the engaged time.
-    #[inline]
+    #[must_use]
+    #[inline(always)]
     pub fn counts(&self, segment: &BlockSegment) -> SegmentTotals {
-        let kinds = self.kinds(segment);
-        // Count all four kinds in one pass with 16 bits each. Only a segment with very many orders needs more.
-        let counts = kinds.iter().map(|kind| 1_u64 << (kind % 4 * 16));
-        let counts = counts.fold(0, u64::wrapping_add);
-        let count = |kind: EventKind| match u16::try_from(kinds.len()) {
-            Ok(_) => u32::from((counts >> (kind_code(kind) * 16)) as u16),
-            Err(_) => kinds
-                .iter()
-                .map(|it| u32::from(*it == kind_code(kind)))
-                .sum(),
-        };
-        SegmentTotals {
-            events: kinds.len() as u32 - count(EventKind::Engagement),
-            pageviews: count(EventKind::Pageview),
-            interactions: count(EventKind::Custom {
-                is_interactive: true,
-            }),
-            goals: 0,
-            engaged_ms: 0,
+        const LOWEST_BITS: u128 = u128::MAX / 0xff;
+        let kinds = self
+            .column(EventColumn::Kind)
+            .map_or(&[][..], |it| it.low_bytes(&(0..self.events)));
+        let (own, mut totals) = (segment.positions(), SegmentTotals::default());
+        // One step covers nearly every segment, whereas the end of a loop over its events could not be predicted.
+        for start in own.clone().step_by(size_of::<u128>()) {
+            let later = kinds.get(start..).unwrap_or_default();
+            let word = later.first_chunk().map_or_else(
+                || {
+                    later
+                        .iter()
+                        .rfold(0, |word, kind| word << 8 | u128::from(*kind))
+                },
+                |it| u128::from_le_bytes(*it),
+            );
+            let mask = LOWEST_BITS >> (8 * (start + size_of::<u128>()).saturating_sub(own.end));
+            let count = |bits: u128| {
+                let bytes = (bits & mask) as u64 + ((bits & mask) >> 64) as u64;
+                (bytes.wrapping_mul(LOWEST_BITS as u64) >> 56) as u32
+            };
+            // See `kind_code` for the meaning of the two bits.
+            let (low, high) = (word, word >> 1);
+            totals.events += count(!low | high);
+            totals.pageviews += count(!low & !high);
+            totals.interactions += count(low & high);
         }
+        totals
     }
 
     /// Computes the unlisted events of segments. Each input has the segment's index, its sums over all events, and
@@ -454,34 +510,6 @@ impl VisitBlock {
             ))
         });
         unlisted.collect()
-    }
-}
-
-impl BlockValues {
-    /// Returns a string, or an empty string if the id is unknown.
-    #[inline]
-    pub fn text(&self, id: ValueId) -> &str {
-        match self {
-            Self::InMemory(values) => values.text(id).map_or("", |text| text),
-            Self::FromRow(values) => values.text(id),
-        }
-    }
-
-    /// Returns the details with this id.
-    #[inline]
-    pub fn details(&self, id: ValueId) -> Option<&Details> {
-        match self {
-            Self::InMemory(values) => values.details(id),
-            Self::FromRow(values) => values.details(id),
-        }
-    }
-
-    /// Returns the text that reports show for a value, which is empty for "none".
-    pub fn value(&self, dimension: Dimension, id: ValueId) -> Cow<'_, str> {
-        match self {
-            Self::InMemory(values) => value_text(dimension, id, values).to_string().into(),
-            Self::FromRow(values) => values.value(dimension, id),
-        }
     }
 }
 

@@ -2,7 +2,10 @@
 
 use std::sync::OnceLock;
 
-use super::visit_block::{BlockSegment, BlockValues, NO_ORIGIN, VisitBlock};
+use super::{
+    values::BlockValues,
+    visit_block::{BlockSegment, NO_ORIGIN, VisitBlock},
+};
 use crate::{
     NO_VALUE, Values,
     rows::{

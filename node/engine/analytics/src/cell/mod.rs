@@ -20,7 +20,9 @@ pub(crate) use expired_totals::expired_totals;
 pub use fold::{Dictionary, fold_dimension, fold_hour};
 pub(crate) use fold::{DimensionFold, value_text, with_version};
 pub use roll_up_job::{RollUpError, remove_rollups_covering, roll_up};
-pub(crate) use roll_up_job::{Span, day_of, first_hour, month_of, roll_up_whole_month};
+pub(crate) use roll_up_job::{
+    Span, day_of, day_rollups, first_hour, month_of, roll_up_whole_month,
+};
 pub use rollup::{DimensionRollup, HourRollup, rollup_dimensions};
 pub use sums::{Cell, RevenueSum};
 pub use table::{CellTable, ROLLUP_VALUES_MAX, Remainder};

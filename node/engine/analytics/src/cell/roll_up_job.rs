@@ -70,7 +70,7 @@ pub fn roll_up(
         }
         let is_over = month.end <= hot_from;
         if has_all_days && is_over && rows.get(month_row(month, Dimension::Total))?.is_none() {
-            roll_up_month(rows, month, &mut pass.writes)?;
+            roll_up_month(rows, zone, month, &mut pass.writes)?;
         }
         from = month.end;
     }
@@ -102,7 +102,7 @@ pub(crate) fn roll_up_whole_month(
         return Err(error.into());
     }
     if month.end <= hot_from {
-        roll_up_month(rows, month, &mut pass.writes)?;
+        roll_up_month(rows, &header.zone, month, &mut pass.writes)?;
     }
     Ok(pass.writes)
 }
@@ -199,8 +199,8 @@ pub(super) fn full_hour_rollup(
     Ok(fold_hour(rows.iter(), &rows, sketch_key).truncate())
 }
 
-/// Returns the writes that remove the day and month rollups covering an hour. They must be in the same batch as the
-/// change to that hour's rollup.
+/// Returns the writes that remove the day and month rollups covering an hour, and its joined day. They must be in the same
+/// batch as the change to that hour's rollup.
 ///
 /// # Errors
 ///
@@ -240,15 +240,43 @@ pub(crate) struct Span {
     pub(crate) end: HourStart,
 }
 
+impl Span {
+    /// Returns the days of a month.
+    pub(crate) fn days(self, zone: &Zone) -> impl Iterator<Item = Self> {
+        let days = std::iter::successors(Some(day_of(zone, self.start)), |day| {
+            Some(day_of(zone, day.end))
+        });
+        days.take_while(move |day| day.start < self.end)
+    }
+}
+
+/// Returns the stored rollups of a month's days. It skips the rows of joined days, which are far larger.
+pub(crate) fn day_rollups(
+    rows: &dyn RowReader,
+    zone: &Zone,
+    month: Span,
+) -> Result<Vec<(SiteRow, Bytes)>, RowReadError> {
+    let mut rollups = Vec::new();
+    for day in month.days(zone) {
+        let [first, last] =
+            [0, Dimension::CODE_MAX].map(|code| SiteRow::DayRollup(day.start, code));
+        rows.range(first, last, &mut |row, value| {
+            rollups.push((row, value));
+            ControlFlow::Continue(())
+        })?;
+    }
+    Ok(rollups)
+}
+
 const fn start_time(hour: HourStart) -> UnixMillis {
     UnixMillis(hour.0)
 }
 
 pub(crate) fn day_of(zone: &Zone, hour: HourStart) -> Span {
-    let start = zone.day_of(start_time(hour));
-    // A day and a half after the start is in the next day, whether this day has 23 or 25 hours.
-    let end = zone.day_of(UnixMillis(start.0.saturating_add(DAY_MS + DAY_MS / 2)));
-    Span { start, end }
+    Span {
+        start: zone.day_of(start_time(hour)),
+        end: zone.day_end(start_time(hour)),
+    }
 }
 
 pub(crate) fn month_of(zone: &Zone, hour: HourStart) -> Span {
@@ -278,18 +306,11 @@ pub(crate) fn first_hour(
 /// Builds a month's rollups by merging its day rollups, both the stored ones and those in `writes`.
 fn roll_up_month(
     rows: &dyn RowReader,
+    zone: &Zone,
     month: Span,
     writes: &mut Vec<RowWrite>,
 ) -> Result<(), RollUpError> {
-    let mut days: Vec<(SiteRow, Bytes)> = Vec::new();
-    rows.range(
-        SiteRow::DayRollup(month.start, 0),
-        SiteRow::DayRollup(HourStart(month.end.0 - 1), u32::MAX),
-        &mut |row, value| {
-            days.push((row, value));
-            ControlFlow::Continue(())
-        },
-    )?;
+    let mut days = day_rollups(rows, zone, month)?;
     for write in writes.iter() {
         if let (SiteRow::DayRollup(day, _), Some(value)) = (write.row, &write.value)
             && month.start <= day

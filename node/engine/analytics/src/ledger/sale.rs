@@ -113,6 +113,19 @@ impl Sale {
         Some(self.convert((amount.currency, amount.amount_micros.into()), target))
     }
 
+    /// Returns the mark and the reported amount of an order that is not in the reporting currency.
+    #[must_use]
+    pub fn foreign_amount(
+        &self,
+        target: &ReportingCurrency,
+    ) -> Option<(u64, (CurrencyCode, i128))> {
+        let is_foreign = !self.is_refund && self.currency()? != target.code;
+        Some((
+            self.origin.filter(|_| is_foreign)?.mark,
+            self.reported_amount(Some(target))?,
+        ))
+    }
+
     /// Like [`Self::reported_amount`], for the price of all units of one of the items.
     #[must_use]
     pub fn reported_item_amount(

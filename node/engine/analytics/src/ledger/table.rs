@@ -97,12 +97,20 @@ impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> Table<T> {
         (from, to): (SiteRow, SiteRow),
         rows: &dyn RowReader,
     ) -> Result<BTreeSet<SiteRow>, StateError> {
-        let mut keys: BTreeSet<_> = self.unsaved.range(from..=to).map(|(row, _)| *row).collect();
+        let mut keys: BTreeSet<_> = self.unsaved_keys((from, to)).collect();
         rows.range(from, to, &mut |row, _| {
             keys.insert(row);
             ControlFlow::Continue(())
         })?;
         Ok(keys)
+    }
+
+    /// Returns the keys of the changed rows in `from..=to`.
+    pub(super) fn unsaved_keys(
+        &self,
+        (from, to): (SiteRow, SiteRow),
+    ) -> impl Iterator<Item = SiteRow> {
+        self.unsaved.range(from..=to).map(|(row, _)| *row)
     }
 
     pub(super) fn unsaved_rows(&self) -> usize {

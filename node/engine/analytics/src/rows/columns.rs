@@ -332,7 +332,7 @@ pub(crate) fn elapsed_ms(from_ms: i64, to_ms: i64) -> u64 {
 }
 
 /// Encodes a value id for storage. "No value" and the remainder are the two largest ids and become 0 and 1.
-pub(super) const fn encode_id(value: ValueId) -> u64 {
+pub(crate) const fn encode_id(value: ValueId) -> u64 {
     value.wrapping_add(2) as u64
 }
 

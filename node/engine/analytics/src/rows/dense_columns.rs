@@ -21,7 +21,7 @@ const DEFAULT_NUMBER: u8 = encode_id(NO_VALUE) as u8;
 const BITS: usize = u64::BITS as usize;
 
 /// Encodes numbers that are all below four.
-pub(super) fn encode_two_bit(numbers: &[u32]) -> Vec<u8> {
+pub(crate) fn encode_two_bit(numbers: &[u32]) -> Vec<u8> {
     let fours = numbers.chunks(4).map(|four| {
         let numbers = four.iter().rev();
         numbers.fold(0, |byte, number| byte << 2 | *number as u8)
@@ -47,7 +47,7 @@ pub(super) fn encode_sparse(numbers: &[u32]) -> Option<Vec<u8>> {
 }
 
 /// Converts a column of `len` numbers to the plain encoding.
-pub(super) fn expand(column: Bytes, len: usize) -> Result<Bytes, RowError> {
+pub(crate) fn expand(column: Bytes, len: usize) -> Result<Bytes, RowError> {
     match &*column {
         [TWO_BIT, fours @ ..] => expand_two_bit(fours, len).map(Bytes::from),
         [SPARSE, rest @ ..] => expand_sparse(rest, len).map(Bytes::from),

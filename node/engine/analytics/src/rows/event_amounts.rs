@@ -96,10 +96,7 @@ impl EventAmount {
 
 impl SiteView {
     /// Returns the orders of a period that are not in the reporting currency.
-    ///
-    /// # Errors
-    /// Fails if a row cannot be read.
-    pub fn foreign_orders(
+    fn foreign_orders(
         &self,
         times: (UnixMillis, UnixMillis),
         target: &ReportingCurrency,
@@ -107,13 +104,7 @@ impl SiteView {
     ) -> Result<OrderAmounts, StateError> {
         let mut orders = OrderAmounts::default();
         self.for_each_sale(times, rows, &mut |sale| {
-            if !sale.is_refund && sale.amount.is_some_and(|it| it.currency != target.code) {
-                orders.extend(
-                    sale.origin
-                        .map(|origin| origin.mark)
-                        .zip(sale.reported_amount(Some(target))),
-                );
-            }
+            orders.extend(sale.foreign_amount(target));
             ControlFlow::Continue(())
         })?;
         Ok(orders)

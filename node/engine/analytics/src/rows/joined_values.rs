@@ -20,13 +20,11 @@ use crate::{
 /// The distinct values of several hours.
 #[derive(Default)]
 pub(crate) struct JoinedValues {
-    texts: TextTable,
+    pub(crate) texts: TextTable,
     clients: Distinct<[u32; ClientInfo::LEN]>,
     geos: Distinct<[u32; Geo::LEN]>,
     acquisitions: Distinct<[u32; Acquisition::LEN]>,
     details: Distinct<Details>,
-    /// Whether a copied value was folded into the remainder.
-    pub(crate) has_folded_values: bool,
 }
 
 struct Distinct<T> {
@@ -80,7 +78,7 @@ impl JoinedValues {
 pub(crate) struct ValueCopier<'a> {
     from: &'a PackedValues,
     to: &'a mut JoinedValues,
-    /// Whether the events other than sales keep their [descriptions](HitKind::is_description).
+    /// Whether the events keep their [descriptions](HitKind::is_description).
     with_descriptions: bool,
     /// For each [`Table`], the new ids of the values that were copied.
     copied: [Vec<Option<ValueId>>; 5],
@@ -153,10 +151,7 @@ impl<'a> ValueCopier<'a> {
                 }
                 new
             }
-            None if id == REMAINDER => {
-                self.to.has_folded_values = true;
-                REMAINDER
-            }
+            None if id == REMAINDER => REMAINDER,
             None => NO_VALUE,
         }
     }
@@ -202,7 +197,7 @@ impl Remap for ValueCopier<'_> {
     fn details(&mut self, value: ValueId) -> ValueId {
         self.translate(Table::Details, value, |it| {
             let details = it.from.details(value)?;
-            let with_descriptions = it.with_descriptions || details.is_of_sale();
+            let with_descriptions = it.with_descriptions;
             let copy = details.remapped_if(it, |kind| with_descriptions || !kind.is_description());
             Some(it.to.details.intern(copy))
         })

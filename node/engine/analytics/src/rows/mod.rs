@@ -2,7 +2,7 @@
 
 mod archived_visits;
 pub(crate) mod columns;
-mod dense_columns;
+pub(crate) mod dense_columns;
 pub(crate) mod error;
 pub(crate) mod event_amounts;
 pub(crate) mod event_columns;

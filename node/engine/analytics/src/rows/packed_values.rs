@@ -11,7 +11,7 @@ use super::{
     framing::pack_plain,
     hour_rows::RemainderCounts,
     stored_values::{StoredDetails, StoredDictionary, StoredValues},
-    texts::text_at,
+    texts::{ends_of, text_at},
 };
 use crate::{Dimension, ValueId, cell::with_version, visit::details::Details};
 
@@ -128,28 +128,24 @@ pub(crate) fn unpack_values(bytes: &[u8]) -> Result<(StoredDictionary, Remainder
 /// A dictionary that is read in place from the row's bytes.
 #[derive(Clone, Debug, Default)]
 pub struct PackedValues {
-    pub(super) text: Text,
+    pub(crate) text: Text,
     /// The end offset of each string.
-    pub(super) ends: Vec<u32>,
-    pub(super) clients: Vec<[u32; ClientInfo::LEN]>,
-    pub(super) geos: Vec<[u32; Geo::LEN]>,
-    pub(super) acquisitions: Vec<[u32; Acquisition::LEN]>,
+    pub(crate) ends: Vec<u32>,
+    pub(crate) clients: Vec<[u32; ClientInfo::LEN]>,
+    pub(crate) geos: Vec<[u32; Geo::LEN]>,
+    pub(crate) acquisitions: Vec<[u32; Acquisition::LEN]>,
     /// The details take most of the time and memory of decoding, and many queries do not need them.
-    pub(super) encoded_details: Bytes,
-    pub(super) details: OnceLock<Result<Vec<Details>, RowError>>,
+    pub(crate) encoded_details: Bytes,
+    pub(crate) details: OnceLock<Result<Vec<Details>, RowError>>,
 }
 
 impl PackedValues {
     pub(crate) fn read(bytes: &Bytes) -> Result<Self, RowError> {
         let (packed, rest): (PackedDictionary<'_>, _) =
             postcard::take_from_bytes(bytes).map_err(damaged)?;
-        let mut end = 0_u32;
-        let ends = packed.lens.into_iter().map(|len| {
-            end = end.saturating_add(len);
-            end
-        });
+
         Ok(Self {
-            ends: ends.collect(),
+            ends: ends_of(packed.lens),
             text: Text::from_bytes(bytes.slice_ref(packed.text.as_bytes())),
             clients: packed.clients,
             geos: packed.geos,

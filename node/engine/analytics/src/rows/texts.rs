@@ -29,6 +29,11 @@ impl TextTable {
         text_at(&self.all, &self.ends, number)
     }
 
+    /// Returns the strings in the order of their numbers.
+    pub fn iter(&self) -> impl ExactSizeIterator<Item = &str> {
+        (0..self.ends.len() as u32).map(|number| self.get(number))
+    }
+
     /// Returns the total length of the strings.
     #[must_use]
     pub const fn bytes(&self) -> usize {
@@ -59,6 +64,16 @@ impl TextTable {
     pub(crate) fn into_parts(self) -> (String, Vec<u32>) {
         (self.all, self.ends)
     }
+}
+
+/// Returns the end offset of each concatenated string, given their lengths.
+pub(crate) fn ends_of(mut lens: Vec<u32>) -> Vec<u32> {
+    let mut end = 0_u32;
+    for len in &mut lens {
+        end = end.saturating_add(*len);
+        *len = end;
+    }
+    lens
 }
 
 /// Returns one of the concatenated strings, or an empty string if the number is out of range.

@@ -12,7 +12,7 @@ use super::{
     site_state::{REBUILD_BYTES_MIN, SiteState},
 };
 use crate::{
-    cell::remove_rollups_covering,
+    cell::{day_of, remove_rollups_covering},
     interner::Interner,
     ledger::Ledger,
     rows::{
@@ -123,7 +123,7 @@ impl SiteState {
                 runs.entry(segment.hour).or_default().push(run);
             }
         }
-        let expiry = self.expiry.applied;
+        let (expiry, mut changed_days) = (self.expiry.applied, BTreeSet::new());
         for hour in stale.iter().filter(|hour| !expiry.is_deleted(**hour)) {
             let stored = if *hour < stored_before {
                 read_hour(rows, *hour)?
@@ -145,7 +145,10 @@ impl SiteState {
                 row: SiteRow::HourRollup(*hour),
                 value: Some(stored.rollup(&encoded, self.settings.sketch_key)),
             });
-            for write in remove_rollups_covering(rows, &self.settings.zone, *hour)? {
+            changed_days.insert(day_of(&self.settings.zone, *hour).start);
+        }
+        for day in changed_days {
+            for write in remove_rollups_covering(rows, &self.settings.zone, day)? {
                 if !writes.contains(&write) {
                     writes.push(write);
                 }

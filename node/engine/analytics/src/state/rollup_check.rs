@@ -8,8 +8,9 @@ use ringtail_proto::{HourStart, RowReadError, RowReader, RowWrite, SiteRow, Unix
 
 use super::{RowChanges, SiteHeader};
 use crate::{
-    Dimension, HourRollup, RollUpError,
-    cell::{Span, first_hour, month_of, roll_up_whole_month},
+    Dimension, HourRollup, RollUpError, Zone,
+    block::check_joined_days,
+    cell::{Span, day_rollups, first_hour, month_of, roll_up_whole_month},
     rows::stored_hour::StoredHour,
 };
 
@@ -32,7 +33,7 @@ pub fn check_rollups(
     };
     let month = month_of(&header.zone, hour);
     let mut corrections = check_hours(rows, header, month.start, month.end.min(hot_from))?;
-    let stored = days_and_month(rows, month)?;
+    let stored = days_and_month(rows, &header.zone, month)?;
     let mut without = RowChanges::new(rows, stored.keys().map(|row| (*row, None)).collect());
     without.extend(corrections.clone());
     let expected = roll_up_whole_month(&without, header, month, hot_from)?;
@@ -48,6 +49,7 @@ pub fn check_rollups(
             .into_iter()
             .map(|(row, value)| RowWrite { row, value }),
     );
+    corrections.extend(check_joined_days(rows, &header.zone, month)?);
     Ok(Some((corrections, month.end)))
 }
 
@@ -88,20 +90,16 @@ fn check_hours(
 
 fn days_and_month(
     rows: &dyn RowReader,
+    zone: &Zone,
     month: Span,
 ) -> Result<BTreeMap<SiteRow, Bytes>, RowReadError> {
-    let mut found = BTreeMap::new();
-    let last = HourStart(month.end.0 - 1);
-    for row in [SiteRow::DayRollup, SiteRow::MonthRollup] {
-        rows.range(
-            row(month.start, 0),
-            row(last, u32::MAX),
-            &mut |row, value| {
-                found.insert(row, value);
-                ControlFlow::Continue(())
-            },
-        )?;
-    }
+    let mut found = BTreeMap::from_iter(day_rollups(rows, zone, month)?);
+    let [first, last] =
+        [0, Dimension::CODE_MAX].map(|code| SiteRow::MonthRollup(month.start, code));
+    rows.range(first, last, &mut |row, value| {
+        found.insert(row, value);
+        ControlFlow::Continue(())
+    })?;
     Ok(found)
 }
 

@@ -110,7 +110,7 @@ pub(crate) struct StartFacts {
 }
 
 /// A segment's contribution to the totals of its visit.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct SegmentTotals {
     /// The number of events, excluding engagement events.
     pub events: u32,

@@ -45,7 +45,8 @@ impl Details {
     }
 
     /// Returns true if the event has revenue or represents an order.
-    pub(crate) fn is_of_sale(&self) -> bool {
+    #[must_use]
+    pub fn is_of_sale(&self) -> bool {
         self.revenue.is_some() || self.has(HitKind::ORDER)
     }
 

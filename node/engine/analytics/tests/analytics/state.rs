@@ -8,6 +8,7 @@ mod expiry;
 mod golden;
 mod imports;
 mod input;
+mod joined_days;
 mod journal;
 mod kept_sources;
 mod late;

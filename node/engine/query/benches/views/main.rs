@@ -5,7 +5,8 @@
 //! - `RINGTAIL_BENCH_DAYS` (600) and `RINGTAIL_BENCH_EVENTS_PER_DAY` (10000) size the shop. Its store is kept for later runs.
 //! - `RINGTAIL_BENCH_MEMORY_MIB` (1024) is the node's memory limit.
 //! - `RINGTAIL_BENCH_PERIODS` (7,365) are the numbers of days that the questions cover.
-//! - `RINGTAIL_BENCH_QUESTIONS` selects questions by their names. The name `duckdb` selects the comparison.
+//! - `RINGTAIL_BENCH_QUESTIONS` selects questions by their names. The names `duckdb` and `neighbour` select those comparisons.
+//! - `RINGTAIL_BENCH_RUNS` limits the number of runs of each question.
 //! - `RINGTAIL_BENCH_TRACE` prints the CPU time of each request.
 
 #![allow(
@@ -19,6 +20,7 @@
 #![allow(clippy::disallowed_methods)]
 
 mod duckdb;
+mod neighbour;
 mod questions;
 mod shop;
 mod site;
@@ -26,6 +28,7 @@ mod site;
 use std::{path::Path, time::Instant};
 
 use cpu_time::ProcessTime;
+use ringtail_proto::SiteId;
 use serde_json::{Map, Value, json};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -104,6 +107,7 @@ fn main() {
         Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("shop-{days}-{events_per_day}"));
     let shop = Shop::new(events_per_day);
     let mut site = StoredSite::open(
+        SiteId(1),
         &directory.join("store"),
         &shop,
         days,
@@ -143,10 +147,12 @@ fn main() {
             .filter(|(_, (name, _))| is_selected(name))
         {
             site.forget();
-            let mut runs = Vec::from_iter((1..=runs).map(|last_ago| {
-                site.receive(orders.next().unwrap());
-                run(&site, &scope(last_ago).questions()[index].1)
-            }));
+            let mut runs = Vec::from_iter(
+                (1..=runs.min(number("RUNS", RUNS as usize) as i64)).map(|last_ago| {
+                    site.receive(orders.next().unwrap());
+                    run(&site, &scope(last_ago).questions()[index].1)
+                }),
+            );
             let first = runs.remove(0);
             runs.sort_by(|one, other| one.cpu_ms.total_cmp(&other.cpu_ms));
             let errors = Vec::from_iter(first.answers.iter().filter_map(|it| it.get("error")));
@@ -154,7 +160,7 @@ fn main() {
                 "first_cpu_ms": first.cpu_ms,
                 "first_wall_ms": first.wall_ms,
                 "later_cpu_ms": runs.get(runs.len() / 2).map(|it| it.cpu_ms),
-                "digest": digest(&first.answers),
+                "later_wall_ms": runs.get(runs.len() / 2).map(|it| it.wall_ms), "digest": digest(&first.answers),
                 "errors": errors,
             });
             eprintln!("{period} days, {name}: {result}");
@@ -165,6 +171,20 @@ fn main() {
             results.insert(
                 "duckdb".to_owned(),
                 duckdb::compare(&directory, &shop, days, scope(1).days, &answers),
+            );
+        }
+        if is_selected("neighbour") && scope(1).days >= 28 {
+            let mut small = StoredSite::open(
+                SiteId(2),
+                &directory.join("neighbour"),
+                &Shop::new(1_000),
+                30,
+                1 << 30,
+            );
+            small.engine = site.engine.clone();
+            results.insert(
+                "neighbour".to_owned(),
+                neighbour::measure(&small, &site, &scope(1)),
             );
         }
         document.insert(format!("{period}_days"), results.into());

@@ -8,6 +8,7 @@ use crate::shop::TODAY_MS;
 
 const TRAFFIC: &str = "visitors visits pageviews bounce_rate visit_duration";
 const SALES: &str = "net_revenue orders average_order_value gross_revenue refunds";
+const BUYERS: &str = "visitors buyers net_revenue";
 
 /// The route below `/api/v2` and the body of a request.
 pub type Request = (&'static str, Value);
@@ -49,6 +50,17 @@ fn filtered(request: Request, operator: &str, dimension: &str, value: &str) -> R
         request,
         &json!({"filters": [[operator, dimension, [value]]]}),
     )
+}
+
+/// Returns the dashboard's filter for purchases.
+fn purchases() -> Value {
+    json!([
+        "or",
+        [
+            ["matches", "event:revenue", ["^[0.]*[1-9]"]],
+            ["matches", "event:goal", [".^"]]
+        ]
+    ])
 }
 
 impl Scope {
@@ -121,60 +133,101 @@ impl Scope {
                 unfiltered.report("events total_revenue", "event:name"),
                 &json!({"date_range": "all", "pagination": {"limit": 200}}),
             ),
-            with(
-                unfiltered.report("visitors", "event:props"),
-                &json!({"pagination": {"limit": 200}}),
-            ),
+            unfiltered.compared("orders refunds buyers", ""),
             self.compared(TRAFFIC, ""),
-            self.compared("orders refunds", ""),
-            last_day.report("total_revenue", ""),
             last_day.report("net_revenue", ""),
             self.compared(SALES, ""),
         ]
     }
 
-    fn overview(&self) -> Vec<Request> {
+    /// Returns the requests for the figures, the chart and the panels of the overview.
+    fn panels(&self) -> Vec<Request> {
         let mut requests = self.frame();
+        requests.extend([
+            self.compared("buyers", ""),
+            with(
+                self.compared("conversion_rate", ""),
+                &json!({"filters": [purchases()]}),
+            ),
+        ]);
+        requests.extend(self.charts(SALES));
         requests.extend(
-            [TRAFFIC, "total_revenue", SALES]
-                .into_iter()
-                .flat_map(|metrics| self.charts(metrics)),
+            ["visit:channel", "visit:device", "visit:country"].map(|by| self.panel(BUYERS, by)),
         );
         requests.extend([
-            self.panel("visitors bounce_rate", "visit:channel"),
-            self.panel("visitors", "visit:device"),
-            self.panel("visitors", "visit:country"),
+            self.panel("visitors events conversion_rate net_revenue", "event:goal"),
             self.panel("visitors pageviews time_on_page scroll_depth", "event:page"),
-            self.panel("visitors events conversion_rate", "event:goal"),
             with(
                 self.report("visitors", "visit:country"),
                 &json!({"pagination": {"limit": 300}}),
             ),
-            self.compared("total_revenue", ""),
         ]);
-        for revenue in ["total_revenue", "net_revenue"] {
-            requests.extend(
-                ["visit:channel", "visit:device", "visit:country"]
-                    .map(|by| self.panel(&format!("visitors {revenue}"), by)),
-            );
-            requests.push(self.panel(
-                &format!("visitors events conversion_rate {revenue}"),
-                "event:goal",
-            ));
-        }
-        requests.push(self.changes("net_revenue"));
-        requests.push(filtered(
+        requests
+    }
+
+    /// Returns the request for the conversion rates of a panel's rows.
+    fn rates(&self, by: &str, values: &[&str]) -> Request {
+        with(
+            self.report("group_conversion_rate", by),
+            &json!({"filters": [purchases(), ["is", by, values]]}),
+        )
+    }
+
+    fn overview(&self) -> Vec<Request> {
+        let mut requests = self.panels();
+        let unfiltered = Self {
+            filters: Vec::new(),
+            ..self.clone()
+        };
+        let pages = [
+            "/",
+            "/search",
+            "/cart",
+            "/collections/pan",
+            "/collections/mug",
+        ];
+        requests.extend([
+            with(
+                unfiltered.report("events", "event:props"),
+                &json!({"pagination": {"limit": 200}}),
+            ),
+            self.rates(
+                "visit:channel",
+                &[
+                    "Direct",
+                    "Organic Search",
+                    "Paid Search",
+                    "Paid Social",
+                    "Email",
+                    "Referral",
+                ],
+            ),
+            self.rates("visit:device", &["Desktop", "Mobile"]),
+            self.rates("visit:country", &["US", "CA", "GB", "DE", "FR", "AU"]),
+            with(
+                self.report("users", "event:page"),
+                &json!({"filters": [["has_done", purchases()], ["is", "event:page", pages]]}),
+            ),
+            self.plain_sales(),
+            self.changes("net_revenue"),
+        ]);
+        requests
+    }
+
+    /// Returns the request that finds revenue without orders.
+    fn plain_sales(&self) -> Request {
+        filtered(
             self.report("events orders", ""),
             "is_not",
             "event:currency",
             "(none)",
-        ));
-        requests
+        )
     }
 
     fn sales(&self) -> Vec<Request> {
         let mut requests = self.frame();
         requests.extend(self.charts(SALES));
+        requests.push(self.plain_sales());
         requests.push(self.panel("item_revenue orders item_quantity visitors", "item:name"));
         requests.extend(
             [
@@ -212,17 +265,19 @@ impl Scope {
             )
         }));
         requests.extend(self.charts("users"));
-        requests.extend(
-            ["visit:visitor_type", "visit:first_source"]
-                .map(|by| self.panel("visitors net_revenue", by)),
-        );
+        requests
+            .extend(["visit:visitor_type", "visit:first_source"].map(|by| self.panel(BUYERS, by)));
         requests.push(filtered(
-            self.panel("visitors net_revenue", "visit:region"),
+            self.panel(BUYERS, "visit:region"),
             "is_not",
             "visit:region",
             "",
         ));
-        requests.push(self.changes("users"));
+        requests.extend([
+            self.rates("visit:visitor_type", &["new", "returning"]),
+            self.rates("visit:first_source", &["Google", "Direct / None"]),
+            self.changes("users"),
+        ]);
         requests
     }
 
@@ -252,10 +307,22 @@ impl Scope {
         requests
     }
 
+    /// Returns a filtered panel that no other number gives, so that its result is not cached.
+    pub fn uncached_panel(&self, number: usize) -> Request {
+        filtered(
+            self.panel("visitors pageviews", "event:page"),
+            "is_not",
+            "visit:source",
+            &number.to_string(),
+        )
+    }
+
     /// Returns each question by its name.
     pub fn questions(&self) -> Vec<(&'static str, Vec<Request>)> {
+        // Each run has a new filter. These countries have equal shares.
+        let country = ["DE", "GB", "FR", "CA", "AU"][(self.last_ago - 1) as usize % 5];
         let with_filter = Self {
-            filters: vec![json!(["is", "visit:country", ["DE"]])],
+            filters: vec![json!(["is", "visit:country", [country]])],
             ..self.clone()
         };
         let steps = ["view_item", "add_to_cart", "purchase"]
@@ -291,8 +358,13 @@ impl Scope {
             ("attribution", self.request("attribution", &json!({}))),
             ("journeys", self.request("journeys", &json!({}))),
             ("visits", self.request("visits", &json!({}))),
+("experiment", self.request("experiment", &json!({"property": "layout"}))),
+("suggestion", self.request("funnel/suggestion", &json!({}))),
+("segments", self.request("segments", &json!({"metrics": ["visitors", "orders"], "segments": [["is", "visit:device", ["Mobile"]], ["is", "visit:device", ["Desktop"]]]}))),
         ];
         let mut questions = vec![
+            ("panels", self.panels()),
+            ("filtered_panels", with_filter.panels()),
             ("overview", self.overview()),
             ("filtered_overview", with_filter.overview()),
             ("sales", self.sales()),

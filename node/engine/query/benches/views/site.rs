@@ -3,7 +3,12 @@
 use std::{path::Path, sync::Arc};
 
 use bytes::Bytes;
-use ringtail_analytics::{HOUR_MS, ReportingCurrency, SiteState, roll_up};
+use cpu_time::ThreadTime;
+use ringtail_analytics::{
+    DAY_MS, HOUR_MS, ReportingCurrency, SiteHeader, SiteState,
+    block::{JoinLimits, join_days},
+    roll_up,
+};
 use ringtail_api_model::AnalysisKind;
 use ringtail_checkpoint::{
     CheckpointStore as _, EmbeddedOptions, EmbeddedStore, GroupBatch, GroupStore, SiteReader,
@@ -20,10 +25,6 @@ use serde_json::Value;
 
 use crate::shop::{Shop, TODAY_MS, dollars};
 
-const SITE: SiteGeneration = SiteGeneration {
-    site: SiteId(1),
-    generation: Generation(0),
-};
 /// The part of a node's memory limit that neither sites nor caches can use.
 const FIXED_BYTES: usize = 384 << 20;
 const BATCH_EVENTS: usize = 1_000;
@@ -44,17 +45,28 @@ impl RateTable for NoRates {
 }
 
 pub struct StoredSite {
+    id: SiteGeneration,
     store: EmbeddedStore,
     group: Arc<dyn GroupStore>,
     state: SiteState,
     info: SiteInfo,
     memory: ReportMemory,
-    engine: ReportEngine,
+    pub engine: Arc<ReportEngine>,
 }
 
 impl StoredSite {
     /// Opens the site in a directory, and first generates its history unless an earlier run has done so.
-    pub fn open(directory: &Path, shop: &Shop, days: i64, memory_bytes_max: usize) -> Self {
+    pub fn open(
+        site: SiteId,
+        directory: &Path,
+        shop: &Shop,
+        days: i64,
+        memory_bytes_max: usize,
+    ) -> Self {
+        let id = SiteGeneration {
+            site,
+            generation: Generation(0),
+        };
         let variable_bytes = memory_bytes_max - FIXED_BYTES;
         let options = EmbeddedOptions {
             cache_bytes: variable_bytes as u64 / 32,
@@ -67,7 +79,8 @@ impl StoredSite {
             cache_bytes_max: variable_bytes / 8,
         };
         let mut site = Self {
-            state: SiteState::load(SITE.site, &SiteReader::new(group.snapshot(), SITE)).unwrap(),
+            id,
+            state: SiteState::load(site, &SiteReader::new(group.snapshot(), id)).unwrap(),
             store,
             group,
             info: SiteInfo {
@@ -75,35 +88,44 @@ impl StoredSite {
                     code: dollars(),
                     rates: Arc::new(NoRates),
                 }),
-                id: SITE.site,
+                id: site,
                 domain: "shop.example".to_owned(),
                 timezone: "UTC".to_owned(),
-                generation: SITE.generation,
+                generation: id.generation,
                 switches: 0,
             },
             memory,
-            engine: ReportEngine::new(memory),
+            engine: ReportEngine::new(memory).into(),
         };
-        if site.state.index() == LogIndex(0) {
+        if site.state.view().leader_time() < NOW {
+            let cpu = ThreadTime::now();
             site.generate(shop, days);
+            eprintln!(
+                "Generating and counting the events took {:.1?} of CPU time.",
+                cpu.elapsed()
+            );
         }
-        assert_eq!(
-            site.state.view().leader_time(),
-            NOW,
-            "an earlier run was interrupted; delete {}",
-            directory.display()
-        );
+        site.roll_up();
+        site.join_days();
         site
     }
 
     fn generate(&mut self, shop: &Shop, days: i64) {
-        self.configure(UnixMillis(0));
-        for ago in (1..=days).rev() {
-            let (events, mut unsaved) = (shop.day(ago), 0);
+        if self.state.index() == LogIndex(0) {
+            self.configure(UnixMillis(0));
+        }
+        // An interrupted run continues at its last checkpoint. The events that it repeats are duplicates.
+        let since = self.state.view().leader_time();
+        for ago in (1..=days)
+            .rev()
+            .filter(|ago| TODAY_MS - (ago - 1) * DAY_MS > since.0)
+        {
+            let (mut events, mut unsaved) = (shop.day(ago), 0);
+            events.retain(|event| event.time >= Some(since));
             for batch in events.chunks(BATCH_EVENTS) {
                 self.apply(batch, batch.last().unwrap().time.unwrap());
                 unsaved += batch.len();
-                if self.state.needs_checkpoint() || unsaved >= 100 * BATCH_EVENTS {
+                if self.state.needs_checkpoint() || unsaved >= 700 * BATCH_EVENTS {
                     self.checkpoint();
                     unsaved = 0;
                 }
@@ -112,6 +134,9 @@ impl StoredSite {
         }
         self.configure(NOW);
         self.checkpoint();
+    }
+
+    fn roll_up(&self) {
         let view = self.state.view();
         loop {
             let writes = roll_up(
@@ -119,13 +144,40 @@ impl StoredSite {
                 view.zone(),
                 view.hot_from(),
                 view.settings().sketch_key,
-                30,
+                2,
             )
             .unwrap();
             if writes.is_empty() {
                 return self.store.persist().unwrap();
             }
             self.write(writes);
+        }
+    }
+
+    fn join_days(&self) {
+        let (header, cpu, mut bytes) = (
+            SiteHeader::load(&self.rows()).unwrap().unwrap(),
+            ThreadTime::now(),
+            0,
+        );
+        loop {
+            let writes = join_days(&self.rows(), &header, JoinLimits::default()).unwrap();
+            if writes.is_empty() {
+                break;
+            }
+            bytes += writes
+                .iter()
+                .flat_map(|it| &it.value)
+                .map(Bytes::len)
+                .sum::<usize>();
+            self.write(writes);
+        }
+        if bytes > 0 {
+            eprintln!(
+                "Joining the days took {:.1?} of CPU time and {bytes} bytes.",
+                cpu.elapsed()
+            );
+            self.store.persist().unwrap();
         }
     }
 
@@ -146,7 +198,7 @@ impl StoredSite {
             ..SiteSettings::default()
         };
         let command = SiteCommand {
-            site: SITE.site.0,
+            site: self.id.site.0,
             change: Some(Change::Settings(settings)),
         };
         let (index, rows) = (LogIndex(self.state.index().0 + 1), self.rows());
@@ -157,7 +209,7 @@ impl StoredSite {
 
     fn apply(&mut self, events: &[Event], time: UnixMillis) {
         let mut writer = BatchWriter::new();
-        writer.add(SITE.site, events, None);
+        writer.add(self.id.site, events, None);
         let (batch, index, rows) = (
             writer.finish(),
             LogIndex(self.state.index().0 + 1),
@@ -189,21 +241,31 @@ impl StoredSite {
         let mut batch = GroupBatch::new();
         writes
             .into_iter()
-            .for_each(|write| batch.write(SITE, write));
+            .for_each(|write| batch.write(self.id, write));
         self.group.commit(batch).unwrap();
     }
 
     fn rows(&self) -> SiteReader {
-        SiteReader::new(self.group.snapshot(), SITE)
+        SiteReader::new(self.group.snapshot(), self.id)
     }
 
     /// Empties the caches of queries.
     pub fn forget(&mut self) {
-        self.engine = ReportEngine::new(self.memory);
+        self.engine = ReportEngine::new(self.memory).into();
     }
 
     /// Answers a request to `/api/v2/ROUTE`.
     pub fn ask(&self, route: &str, body: &Value) -> Result<Value, String> {
+        self.ask_until(route, body, &|| false)
+    }
+
+    /// Like [`Self::ask`], for a request that can be cancelled.
+    pub fn ask_until(
+        &self,
+        route: &str,
+        body: &Value,
+        is_cancelled: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Value, String> {
         let (view, rows, body) = (self.state.view(), self.rows(), body.to_string());
         let replica = ReplicaView {
             source: &view,
@@ -218,13 +280,13 @@ impl StoredSite {
             Some(kind) => parse_analysis(kind, body.as_bytes())
                 .and_then(|request| {
                     self.engine
-                        .analyze(&request, &self.info, replica, NOW, &|| false)
+                        .analyze(&request, &self.info, replica, NOW, is_cancelled)
                 })
                 .map(serde_json::to_value),
             None => parse_query(body.as_bytes())
                 .and_then(|request| {
                     self.engine
-                        .query(&request, &self.info, replica, NOW, &|| false)
+                        .query(&request, &self.info, replica, NOW, is_cancelled)
                 })
                 .map(serde_json::to_value),
         };

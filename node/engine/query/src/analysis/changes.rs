@@ -6,7 +6,7 @@ use ringtail_api_model::{
     ChangesResult, Metric, StatsFilter, StatsRequest,
 };
 use ringtail_proto::{CurrencyCode, UnixMillis};
-use ringtail_scan::{Cause, ChangeExplanation, ChangeHistory, ChangeQuery, PeriodFigures};
+use ringtail_scan::{Cause, ChangeExplanation, ChangeHistory, ChangeQuery, Filter, PeriodFigures};
 
 use super::{
     change_history::EarlierComparisons,
@@ -178,8 +178,10 @@ impl AnalysisContext<'_> {
                 metric: by_visit(metric),
                 currency,
                 population: selects_conversions.then(|| {
-                    plan.filters
-                        .without_conversions(&is_conversion_field, false)
+                    Filter::All(
+                        plan.filters
+                            .without_conversions(&is_conversion_field, false),
+                    )
                 }),
                 before: before
                     .iter()

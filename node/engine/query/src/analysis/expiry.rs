@@ -37,6 +37,7 @@ impl ReportEngine {
             let _permit = counter.lane.acquire(site.id, is_cancelled)?;
             let people = counter.people(&[])?;
             let of_visits = Analyzer::new(AnalysisSource {
+                events: 0,
                 scan: &counter.scan_source(),
                 people: Some(Arc::clone(&people)),
                 currency: site.currency.as_ref(),

@@ -63,11 +63,12 @@ impl AnalysisContext<'_> {
 
         let first_ms = ranges.iter().map(|it| it.start.0).min().unwrap_or(0);
         let end_ms = ranges.iter().map(|it| it.end.0).max().unwrap_or(0);
+        let events = self.events_in(&ranges)?;
         let request = LaneRequest {
             site: self.site,
             replica: self.replica,
             filters: &[needs.filters, &[self.plan.filters.to_filter()]].concat(),
-            is_large: self.events_in(&ranges)? > FAST_EVENTS_MAX,
+            is_large: events > FAST_EVENTS_MAX,
             is_cancelled: self.is_cancelled,
         };
         self.engine.run_in_lanes(&request, |counter| {
@@ -79,6 +80,7 @@ impl AnalysisContext<'_> {
                 currency: self.site.currency.as_ref(),
                 converter: counter.converter(&self.plan, &(first_ms..end_ms))?,
                 filter: self.plan.filters.to_filter(),
+                events,
             });
             let result = work(&analyzer, counter)?;
             self.unlisted_events

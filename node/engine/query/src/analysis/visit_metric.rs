@@ -1,7 +1,5 @@
 //! The metrics of reports, expressed as contributions of single visits and orders.
 
-use std::collections::HashMap;
-
 use ringtail_analytics::{ReportingCurrency, Sale};
 use ringtail_api_model::{Aggregation, Metric};
 use ringtail_proto::{CurrencyCode, EventItem};
@@ -36,7 +34,7 @@ impl AnalysisContext<'_> {
     ) -> Result<MetricPeriod, QueryError> {
         let mut period = MetricPeriod {
             range: range.millis(),
-            sales: HashMap::new(),
+            sales: Default::default(),
             other_ranges: Vec::new(),
         };
         let metric = self.metric();

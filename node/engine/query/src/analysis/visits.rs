@@ -1,6 +1,6 @@
 //! The visits behind a number, and the timelines of people.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 
 use ringtail_api_model::{
     LeftOutCount, Metric, MoneyCell, StatsDimension, VisitDocument, VisitEventDocument,
@@ -76,14 +76,12 @@ impl AnalysisContext<'_> {
             .last()
             .map(|visit| visit.key)
             .filter(|last| list.selected.first() != Some(last));
+        let mut visitors = Vec::from_iter(list.selected.iter().map(|key| key.visitor));
+        visitors.sort_unstable();
+        visitors.dedup();
         Ok(VisitsResult {
             total_visits: list.selected.len() as u64,
-            total_visitors: list
-                .selected
-                .iter()
-                .map(|key| key.visitor)
-                .collect::<HashSet<_>>()
-                .len() as u64,
+            total_visitors: visitors.len() as u64,
             next: last.map(|key| format!("{}_{:016x}", key.start_ms, key.visitor)),
             left_out: self.left_out(&list, unlisted),
             visits: list

@@ -106,17 +106,20 @@ fn joined_days_answer_like_hours_without_reading_them() {
     };
     site.reports.window_bytes = 1;
     let expected = answers(&site, "a");
+    site.checkpoint_and_roll_up();
     site.reports = engine(1 << 30);
     for filter in ["a", "b"] {
         assert_eq!(answers(&site, filter), expected);
     }
-    site.take_hours_scanned();
     let filters = json!([["is", "event:title", ["Cups"]]]);
     let by_page = site.table(json!({"site_id": "example.com", "date_range": SECOND_WEEK, "metrics": ["events"], "dimensions": ["event:page"], "filters": filters}));
-    assert_eq!(
-        (&*by_page, site.take_hours_scanned()),
-        ("/: 1\n/cart: 1\n", 0)
+    assert_eq!(by_page, "/: 1\n/cart: 1\n");
+    site.take_hours_scanned();
+    site.analysis(
+        Changes,
+        json!({"date_range": ["2026-03-12", "2026-03-13"], "metric": "total_revenue"}),
     );
+    assert_eq!(site.take_hours_scanned(), 0);
 }
 
 #[test]

@@ -91,11 +91,11 @@ fn order(number: u64, visit: Hit) -> Hit {
 #[test]
 fn the_orders_of_a_report_are_not_limited_by_its_rows() {
     let mut site =
-        stored((0..16_100).map(|number| order(number, hit(START, number, "/").later(number * 20))));
-    site.reports.limit_rows(16_000);
+        stored((0..100).map(|number| order(number, hit(START, number, "/").later(number * 20))));
+    site.reports.limit_rows(10);
     assert_eq!(
         site.table(in_march(&["orders"], &["visit:source"], json!([]))),
-        "Ad: 8050\nMail: 8050\n"
+        "Ad: 50\nMail: 50\n"
     );
 }
 
@@ -121,22 +121,24 @@ fn after_the_first_question_about_people_the_others_read_only_their_period() {
         }
         site.table(json!({"site_id": "example.com", "date_range": range, "metrics": ["visits", "orders"], "dimensions": ["visit:number"]}))
     };
+    site.take_days_read();
     assert_eq!(ask(&site, 21), "3: 1 1\n");
     site.send(&[hit("2026-04-03T01:00:00Z", 1, "/").by_user("kim")]);
-    assert!(site.take_hours_scanned() > 300);
+    assert!(site.take_days_read() > 300);
     assert_eq!(ask(&site, 20), "3: 1 1\n");
-    // The first question has left the joined days of this period in the cache.
-    assert_eq!(site.take_hours_scanned(), 0);
+    // Two analyses and the report each read the one day, and the index reads the latest day again.
+    assert_eq!(site.take_days_read(), 4);
     // The visitor of 20 March turns out to be a user with three visits on another device.
     site.send(&[hit("2026-04-03T02:00:00Z", 92, "/").by_user("kim")]);
     assert_eq!(ask(&site, 20), "6: 1 1\n");
 }
 
 #[test]
-fn cohorts_and_attribution_take_several_passes_if_their_records_exceed_the_memory() {
+fn analyses_take_several_passes_if_their_records_exceed_the_memory() {
     let visits = (0..6_000).map(|number| {
         let visit = hit(START, number % 2_000, "/")
             .with_lasting_id()
+            .with("layout", ["a", "b"][number as usize % 2])
             .later(number * 200);
         if number % 47 == 0 {
             order(number, visit)
@@ -146,8 +148,13 @@ fn cohorts_and_attribution_take_several_passes_if_their_records_exceed_the_memor
     });
     let mut site = stored(visits);
     let results = |site: &TestSite| {
-        [AnalysisKind::Retention, AnalysisKind::Attribution]
-            .map(|kind| site.analysis(kind, json!({})))
+        let every_view = json!({"conversion": ["is", "event:name", ["pageview"]]});
+        [
+            (AnalysisKind::Retention, json!({})),
+            (AnalysisKind::Attribution, every_view),
+            (AnalysisKind::Experiment, json!({"property": "layout"})),
+        ]
+        .map(|(kind, body)| site.analysis(kind, body))
     };
     let expected = results(&site);
     site.reports = engine(350_000);
@@ -174,4 +181,111 @@ fn a_person_whose_run_began_the_day_before_is_not_in_the_cohort_of_its_second_vi
             .take()
     };
     assert_eq!(["2026-03-02", "2026-03-03"].map(people), [1, 0]);
+}
+
+/// Returns 3,000 visitors from two sources. Every tenth signs up and pays, and is from the first source.
+fn sign_ups() -> TestSite {
+    stored((0..3_000).map(|number| {
+        let visit = hit(START, 1 + number, "/")
+            .from(["Ad", "Mail"][number as usize % 2])
+            .later(number * 60);
+        if number % 10 == 0 {
+            visit.named("signup").with_revenue("EUR", 1_000_000)
+        } else {
+            visit
+        }
+    }))
+}
+
+fn rates_by_source() -> Value {
+    let purchases = json!([
+        "or",
+        [
+            ["matches", "event:revenue", ["1"]],
+            ["matches", "event:goal", [".^"]]
+        ]
+    ]);
+    in_march(
+        &["group_conversion_rate"],
+        &["visit:source"],
+        json!([purchases, ["is", "visit:source", ["Ad"]]]),
+    )
+}
+
+#[test]
+fn rates_reuse_the_visitors_of_their_panel_until_those_change() {
+    let mut site = sign_ups();
+    site.table(in_march(
+        &["visitors", "bounce_rate"],
+        &["visit:source"],
+        json!([]),
+    ));
+    site.table(in_march(
+        &["events"],
+        &[],
+        json!([["is", "event:currency", ["EUR"]]]),
+    ));
+    site.take_days_read();
+    assert_eq!(
+        (&*site.table(rates_by_source()), site.take_days_read()),
+        ("Ad: 20.0\n", 0)
+    );
+    site.send(&Vec::from_iter((5_000..5_500).map(|visitor| {
+        hit("2026-03-31T12:00:00Z", visitor, "/").from("Ad")
+    })));
+    site.checkpoint_and_roll_up();
+    assert_eq!(site.table(rates_by_source()), "Ad: 15.0\n");
+}
+
+#[test]
+fn a_very_large_period_takes_goals_and_denominators_from_totals_and_says_so() {
+    let mut site = sign_ups();
+    site.reports.exact_events_max = 10;
+    let mut goals = in_march(&["events"], &["event:goal"], json!([]));
+    let expected = |is_exact| ("Sign up: 300\n".to_owned(), json!(is_exact));
+    site.take_days_read();
+    assert_eq!(
+        (
+            rows_and_exactness(&site, goals.clone()),
+            site.take_days_read()
+        ),
+        (expected(false), 0)
+    );
+    let mut rates = rates_by_source();
+    let estimate = site.query(rates.clone());
+    assert_eq!(
+        estimate["meta"]["approximate"],
+        json!([{"metric": "group_conversion_rate", "relative_standard_error": 0.0325}])
+    );
+    assert!(
+        (18.0..22.0).contains(&estimate["results"][0]["metrics"][0].as_f64().unwrap()),
+        "{estimate}"
+    );
+    rates["include"] = json!({"exact": true});
+    assert_eq!(
+        rows_and_exactness(&site, rates),
+        ("Ad: 20.0\n".to_owned(), json!(true))
+    );
+    goals["include"] = json!({"exact": true});
+    assert_eq!(rows_and_exactness(&site, goals.clone()), expected(true));
+    // A newer goal has no totals.
+    site.add_goal("Any view", "pageview");
+    goals["include"] = json!({});
+    assert_eq!(
+        rows_and_exactness(&site, goals),
+        ("Any view: 2700\nSign up: 300\n".to_owned(), json!(true))
+    );
+}
+
+#[test]
+fn cached_sales_follow_a_late_order_before_and_after_its_checkpoint() {
+    let late = |number| order(number, hit("2026-03-31T12:00:00Z", number, "/"));
+    let mut site = stored([late(2)].into_iter());
+    let orders = |site: &TestSite| site.table(in_march(&["orders"], &["visit:source"], json!([])));
+    assert_eq!(orders(&site), "Ad: 1\n");
+    site.send(&[late(4)]);
+    assert_eq!(orders(&site), "Ad: 2\n");
+    site.send(&[late(6)]);
+    site.checkpoint_and_roll_up();
+    assert_eq!(orders(&site), "Ad: 3\n");
 }

@@ -43,12 +43,14 @@ fn oversized_query_is_rejected_with_advice() {
 
 #[test]
 fn report_can_be_cancelled_at_every_step_without_affecting_later_ones() {
-    let (expected, site) = (site().table(pages_by_source()), site());
+    let (expected, mut site) = (site().table(pages_by_source()), site());
     for polls_max in 0.. {
+        // A cancelled report can leave its finished scan in the cache.
+        site.reports = crate::site::engine(1 << 30);
         let polls = AtomicUsize::new(0);
         let is_cancelled = || polls.fetch_add(1, Relaxed) >= polls_max;
         match site.try_query_cancellable(&pages_by_source(), &is_cancelled) {
-            Err(QueryError::TimedOut) => {}
+            Err(QueryError::TimedOut) => assert_eq!(site.table(pages_by_source()), expected),
             response => {
                 assert_eq!(
                     polls.into_inner(),

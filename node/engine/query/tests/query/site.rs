@@ -12,7 +12,11 @@ use std::{
 
 use bytes::Bytes;
 use jiff::{Timestamp, tz::TimeZone};
-use ringtail_analytics::{HOUR_MS, SiteState, Summary, roll_up};
+use ringtail_analytics::{
+    HOUR_MS, SiteHeader, SiteState, Summary,
+    block::{JoinLimits, join_days},
+    roll_up,
+};
 use ringtail_api_model::AnalysisKind;
 use ringtail_proto::{
     Acquisition, ClientInfo, CurrencyCode, Event, EventExtras, EventFlags, EventId, Generation,
@@ -440,13 +444,13 @@ impl TestSite {
             .count()
     }
 
-    /// Writes rollups for all hours that are no longer hot and for all completed days and months.
+    /// Writes rollups for all hours that are no longer hot and for all completed days and months, and joins those days.
     pub(crate) fn checkpoint_and_roll_up(&mut self) {
         let writes = self.state.checkpoint(&self.rows).unwrap();
         self.rows.write(writes);
         loop {
             let view = self.state.view();
-            let writes = roll_up(
+            let mut writes = roll_up(
                 &self.rows,
                 view.zone(),
                 view.hot_from(),
@@ -454,6 +458,18 @@ impl TestSite {
                 10,
             )
             .unwrap();
+            let header = SiteHeader::load(&self.rows).unwrap().unwrap();
+            writes.extend(
+                join_days(
+                    &self.rows,
+                    &header,
+                    JoinLimits {
+                        day_events_min: 0,
+                        block_events: 100,
+                    },
+                )
+                .unwrap(),
+            );
             if writes.is_empty() {
                 return;
             }
@@ -522,6 +538,11 @@ impl TestSite {
     /// Like [`Self::take_hours_scanned`], for the rows of users.
     pub(crate) fn take_users_scanned(&self) -> usize {
         self.rows.users_scanned.swap(0, Ordering::Relaxed)
+    }
+
+    /// Like [`Self::take_hours_scanned`], for the directories of joined days.
+    pub(crate) fn take_days_read(&self) -> usize {
+        self.rows.days_read.swap(0, Ordering::Relaxed)
     }
 
     pub(crate) fn at(&mut self, now: &str) -> &mut Self {
@@ -674,6 +695,7 @@ fn transitions(timezone: &str) -> Vec<ZoneTransition> {
 struct MemoryRows {
     rows: BTreeMap<SiteRow, Bytes>,
     hours_read: AtomicUsize,
+    days_read: AtomicUsize,
     hours_scanned: AtomicUsize,
     users_scanned: AtomicUsize,
 }
@@ -694,6 +716,10 @@ impl RowReader for MemoryRows {
         if matches!(row, SiteRow::Rows(_)) {
             self.hours_read.fetch_add(1, Ordering::Relaxed);
         }
+        self.days_read.fetch_add(
+            matches!(row, SiteRow::DayRollup(_, 65_536)).into(),
+            Ordering::Relaxed,
+        );
         Ok(self.rows.get(&row).cloned())
     }
 

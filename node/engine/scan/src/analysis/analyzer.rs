@@ -15,7 +15,7 @@ use super::window::Window;
 use crate::{
     Filter, People, RevenueConverter, ScanError, ScanSource, UserLinks,
     site_visits::SiteVisits,
-    windows::{BlockForm, WindowPlan, Windows},
+    windows::{BlockForm, Windows},
 };
 
 /// The data that an analysis reads.
@@ -30,6 +30,8 @@ pub struct AnalysisSource<'a> {
     pub converter: Option<Arc<RevenueConverter>>,
     /// Selects the visits to analyze.
     pub filter: Filter,
+    /// The approximate number of events in the periods, or 0 if it is unknown.
+    pub events: u64,
 }
 
 /// Runs analyses on one site. Periods are in Unix milliseconds.
@@ -104,13 +106,11 @@ impl<'a> Analyzer<'a> {
         ranges: &[Range<i64>],
         each: impl Fn(&mut Window<'_>) -> Result<T, ScanError> + Sync,
     ) -> Result<Vec<T>, ScanError> {
-        self.read_as(
-            BlockForm::Visits {
-                with_descriptions: false,
-            },
-            ranges,
-            each,
-        )
+        // The readers of a window register their fields when they are created, so an empty window reveals them.
+        let empty = SiteVisits::empty(self.source.scan);
+        let mut window = Window::new(self, &empty);
+        each(&mut window)?;
+        self.read_as(window.block_form(), ranges, each)
     }
 
     /// Like [`Self::read_ranges`], for one form of the stored visits.
@@ -132,30 +132,12 @@ impl<'a> Analyzer<'a> {
                 .map(|range| range.start.max(scan.view.visits_from_ms())..range.end),
         );
         let windows = Windows::new(scan, &ranges, form);
-        // Returns the result for a window, or `None` if its blocks lack values that `each` has asked for.
-        let read = |plan| {
-            let visits = SiteVisits::load(scan, plan, people.as_ref(), converter.as_ref())?;
-            let mut window = Window::new(self, &visits);
-            let result = each(&mut window)?;
-            if window.needs_descriptions() {
-                windows.require_descriptions();
-            }
-            Ok::<_, ScanError>((!window.is_incomplete()).then_some(result))
-        };
         let results = scan.on_threads(|| {
             let mut results = Vec::new();
             windows.for_each(|plan| {
-                let (number, form) = (
-                    plan.number,
-                    BlockForm::Visits {
-                        with_descriptions: true,
-                    },
-                );
-                let result = match read(plan.clone())? {
-                    None => read(WindowPlan { form, ..plan })?,
-                    result => result,
-                };
-                results.extend(result.map(|result| (number, result)));
+                let number = plan.number;
+                let visits = SiteVisits::load(scan, plan, people.as_ref(), converter.as_ref())?;
+                results.push((number, each(&mut Window::new(self, &visits))?));
                 self.check()
             })?;
             Ok(results)

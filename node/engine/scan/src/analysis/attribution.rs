@@ -116,7 +116,7 @@ impl Analyzer<'_> {
             .cell
             .clone()
             .map(|(model, label)| (model, labels.number(label)));
-        let folds = self.fold_in_passes(read, |fold: &mut AttributionFold, visits| {
+        let folds = self.fold_in_passes(false, read, |fold: &mut AttributionFold, visits| {
             let groups = fold.groups.len();
             for (index, visit) in visits.iter().enumerate() {
                 // One user id can have very many visits. The caller repeats the check and returns its error.
@@ -148,7 +148,7 @@ impl Analyzer<'_> {
         })
     }
 
-    /// Reads the visits of the period, and the earlier ones of the people who converted.
+    /// Reads the visits with a conversion, and then all visits of their people.
     fn read_touches(
         &self,
         query: &AttributionQuery<'_>,
@@ -160,12 +160,14 @@ impl Analyzer<'_> {
             query.period.start - query.lookback_ms..query.period.start,
         );
         let mut windows = self.read(&query.period, |window| {
+            window.prefilter(&query.conversion);
             read_window(window, query, labels, None, bins)
         })?;
         let people = people_with(&windows, |visit| !visit.conversions.is_empty());
         if people.is_empty() {
             return Ok(windows);
         }
+        self.release_records(std::mem::take(&mut windows));
         if earlier.start < view.expired_before().0 {
             windows.push(self.read_summaries(&people, |history| {
                 let expired = history
@@ -177,9 +179,11 @@ impl Analyzer<'_> {
                     .collect()
             })?);
         }
-        windows.extend(self.read_ranges(&[earlier], |window| {
-            read_window(window, query, labels, Some(&people), bins)
-        })?);
+        windows.extend(
+            self.read_ranges(&[earlier, query.period.clone()], |window| {
+                read_window(window, query, labels, Some(&people), bins)
+            })?,
+        );
         Ok(windows)
     }
 }
@@ -203,6 +207,7 @@ fn read_window(
     let mut labeler = GroupLabeler::new(window, &query.grouping, labels);
     let (mut kept, mut events) = (WindowRecords::in_bins(bins.clone()), Vec::new());
     let is_needed = |person: u64| people.is_none_or(|people| people.contains(&person));
+    window.narrow_to(bins);
     window.for_each_visit(|visit| {
         let is_shared = visit.is_on_shared_device();
         if is_shared || is_needed(visit.person()) {

@@ -16,6 +16,8 @@ use crate::ScanError;
 
 /// The approximate memory of a row with revenue or with a count for each interval.
 const ROW_BYTES: usize = 1_500;
+/// A typical number of events in a visit.
+const EVENTS_PER_VISIT: usize = 5;
 
 /// The record of a visit.
 pub(super) struct VisitRecord<T> {
@@ -93,13 +95,19 @@ pub(super) fn people_with<T>(
 
 impl Analyzer<'_> {
     /// Folds the records that `read` returns for a range of bins. If those of all bins exceed the memory, it reads the
-    /// visits several times, each time for some of the bins.
+    /// visits several times, each time for some of the bins. `has_most_visits` lets it plan those passes before the first one fails.
     pub(super) fn fold_in_passes<T: Sync, S: Default + Send>(
         &self,
+        has_most_visits: bool,
         read: impl Fn(&Range<usize>) -> Result<Vec<WindowRecords<T>>, ScanError>,
         each: impl Fn(&mut S, &[&VisitRecord<T>]) + Sync,
     ) -> Result<Vec<S>, ScanError> {
-        let (mut states, mut bins) = (Vec::new(), 0..BINS);
+        let expected_bytes = usize::from(has_most_visits) * self.source.events as usize
+            / EVENTS_PER_VISIT
+            * size_of::<VisitRecord<T>>();
+        let passes =
+            expected_bytes.div_ceil((self.source.scan.cache.memory.bytes_max() / 2).max(1));
+        let (mut states, mut bins) = (Vec::new(), 0..BINS.div_ceil(passes.max(1)));
         let unlisted_events = self.unlisted_events();
         while bins.start < BINS {
             let kept_bytes = self.kept.bytes();
@@ -116,7 +124,7 @@ impl Analyzer<'_> {
                 {
                     self.kept.shrink_to(kept_bytes);
                     self.is_out_of_memory.store(false, Relaxed);
-                    bins.end = bins.start + bins.len().div_ceil(4);
+                    bins.end = bins.start + bins.len().div_ceil(3);
                 }
                 Err(error) => return Err(error),
             }

@@ -5,7 +5,9 @@
 //! with it, while all visits remain as evidence.
 
 mod facets;
+mod labeler;
 mod observations;
+mod period;
 mod search;
 mod statistics;
 mod variation;
@@ -101,11 +103,11 @@ impl Analyzer<'_> {
             Ok(Cause {
                 values: finding.segment.values.clone(),
                 is_volume: finding.is_volume,
-                figures: observations.figures(self, query, Some(finding.segment))?,
+                figures: observations.figures(self, Some(finding.segment))?,
                 effect: finding.effect,
             })
         });
-        let mut total = observations.figures(self, query, None)?;
+        let mut total = observations.figures(self, None)?;
         if self.source.filter.is_everything() && query.metric.shape != MetricShape::People {
             for (figures, periods) in total
                 .iter_mut()

@@ -7,7 +7,7 @@ use std::{
 
 use ringtail_analytics::{
     DAY_MS, HOUR_MS, Sale,
-    block::{HitKind, IdMap, parse_rate},
+    block::{Details, HitKind, IdMap, parse_rate},
 };
 use ringtail_proto::{CurrencyCode, UnixMillis};
 
@@ -17,7 +17,9 @@ use super::{
     visit::{Visit, VisitEvent},
     window::Window,
 };
-use crate::{Field, Filter, Matcher, ScanError, revenue_converter::order_times};
+use crate::{
+    Field, Filter, Matcher, ScanError, event_set::MatchBitmaps, revenue_converter::order_times,
+};
 
 /// An amount in millionths of a currency.
 pub(super) type Amount = (CurrencyCode, i128);
@@ -154,6 +156,9 @@ pub(super) struct Conversion {
 pub(super) struct ConversionReader<'a> {
     matcher: EventMatcher<'a>,
     orders: OrderReader<'a>,
+    /// Whether only a sale can be a conversion. Testing for one is faster than the filter.
+    needs_sale: bool,
+    sales: MatchBitmaps,
     events: Vec<VisitEvent>,
 }
 
@@ -163,6 +168,10 @@ impl<'a> ConversionReader<'a> {
         Self {
             matcher: EventMatcher::new(window, filter),
             orders: OrderReader::new(window),
+            needs_sale: filter
+                .result_without_sale(&window.analyzer.source.scan.view.settings().goals)
+                == Some(false),
+            sales: MatchBitmaps::default(),
             events: Vec::new(),
         }
     }
@@ -201,7 +210,13 @@ impl<'a> ConversionReader<'a> {
         visit: &Visit<'_, '_>,
         period: &Range<i64>,
     ) -> Result<Box<[Conversion]>, ScanError> {
-        if !self.matcher.search(visit) {
+        if self.needs_sale
+            && !visit
+                .segments
+                .iter()
+                .any(|it| it.has_details(&mut self.sales, Details::is_of_sale))
+            || !self.matcher.search(visit)
+        {
             return Ok(Box::default());
         }
         visit.list_events(period, &mut self.events)?;

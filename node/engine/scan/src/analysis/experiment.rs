@@ -66,13 +66,17 @@ impl Analyzer<'_> {
     /// Counts an A/B test.
     pub fn experiment(&self, query: &ExperimentQuery<'_>) -> Result<ExperimentCounts, ScanError> {
         let labels = Labels::new(self);
-        let windows = self.read(&query.period, |window| read_window(window, query, &labels))?;
+        let read = |bins: &Range<usize>| {
+            self.read(&query.period, |window| {
+                read_window(window, query, &labels, bins)
+            })
+        };
         let cell = query
             .cell
             .clone()
             .map(|(label, is_conversion)| (labels.number(label), is_conversion));
         let mut sum = ExperimentFold::default();
-        for fold in self.fold_people(&windows, |fold: &mut ExperimentFold, visits| {
+        for fold in self.fold_in_passes(true, read, |fold: &mut ExperimentFold, visits| {
             fold.add_person(visits, cell)
         })? {
             for (variant, counts) in fold.variants {
@@ -96,6 +100,7 @@ fn read_window(
     window: &mut Window<'_>,
     query: &ExperimentQuery<'_>,
     labels: &Labels<'_, String>,
+    bins: &Range<usize>,
 ) -> Result<WindowRecords<ExperimentVisit>, ScanError> {
     let has_variant = Filter::Value(
         query.variant.field.clone(),
@@ -107,7 +112,8 @@ fn read_window(
     );
     let mut reader = ConversionReader::new(window, &query.conversion);
     let mut variants = GroupLabeler::new(window, &query.variant, labels);
-    let (mut kept, mut events) = (WindowRecords::new(), Vec::new());
+    let (mut kept, mut events) = (WindowRecords::in_bins(bins.clone()), Vec::new());
+    window.narrow_to(bins);
     window.for_each_visit(|visit| {
         events.clear();
         if has_variant.search(visit) && scope.search(visit) {

@@ -28,10 +28,12 @@ pub(crate) fn read_indexed_visits(
         currency: None,
         converter: None,
         filter: Filter::everything(),
+        events: 0,
     });
     let labels = Labels::new(&analyzer);
     let windows = analyzer.read_ranges(&[range], |window| {
         window.require_details();
+        window.needs_times = false;
         let mut sources =
             FieldValues::new(Field::Dimension(Dimension::Source), &window.goal_matcher());
         let (mut visits, mut known) = (Vec::new(), Vec::new());

@@ -166,6 +166,12 @@ fn read_paths(
     query: &JourneyQuery,
     labels: &Labels<'_, VisitStep>,
 ) -> Result<Paths, ScanError> {
+    window.prefilter(
+        query
+            .point
+            .as_ref()
+            .unwrap_or(&window.analyzer.source.filter),
+    );
     let mut scope = EventMatcher::for_scope(window);
     let mut point = query
         .point

@@ -1,7 +1,8 @@
 //! The contribution of single visits to a metric. They are counted by the same fold as reports.
 
-use std::{collections::HashMap, ops::Range};
+use std::ops::Range;
 
+use ringtail_analytics::block::{HitKind, IdMap};
 use ringtail_proto::{CurrencyCode, UnixMillis};
 
 use super::{
@@ -10,13 +11,15 @@ use super::{
     visit::{ALL_TIME, Visit, VisitEvent},
     window::Window,
 };
-use crate::{Filter, Measure, ScanError, ScanQuery, ScanRow, fold::ScanFold};
+use crate::{
+    Filter, Measure, ScanError, ScanQuery, ScanRow, event_set::MatchBitmaps, fold::ScanFold,
+};
 
 /// The approximate memory of an entry in [`MetricPeriod::sales`].
 const SALE_BYTES: usize = 150;
 
 /// The part of a metric that comes from one visit or order, in one currency.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Contribution {
     /// The term of the sum, or of the numerator.
     pub value: f64,
@@ -61,7 +64,7 @@ pub struct MetricPeriod {
     /// The period.
     pub range: Range<i64>,
     /// The contributions of the period's orders and refunds, by the mark of the order, or under 0 if it is unknown.
-    pub sales: HashMap<u64, Vec<Contribution>>,
+    pub sales: IdMap<u64, Vec<Contribution>>,
     /// The ranges outside the period that contain visits of those orders.
     pub other_ranges: Vec<Range<i64>>,
 }
@@ -103,6 +106,8 @@ pub(super) struct MetricReader<'a> {
     fold: ScanFold<'a>,
     /// Matches the orders that pass the filter, if the metric counts any.
     orders: Option<EventMatcher<'a>>,
+    /// The events that represent an order. Testing them first is faster than the filter.
+    order_events: MatchBitmaps,
     events: Vec<VisitEvent>,
     /// The contributions of the last visit.
     pub(super) contributions: Vec<Contribution>,
@@ -122,6 +127,7 @@ impl<'a> MetricReader<'a> {
             period,
             fold: window.fold(query),
             orders: (!period.sales.is_empty()).then(|| EventMatcher::new(window, &orders)),
+            order_events: MatchBitmaps::default(),
             events: Vec::new(),
             contributions: Vec::new(),
         }
@@ -131,8 +137,13 @@ impl<'a> MetricReader<'a> {
     pub(super) fn read(&mut self, visit: &Visit<'_, '_>) -> Result<bool, ScanError> {
         self.contributions.clear();
         let row = self.fold.count_alone(visit.segments);
-        (self.metric.contribute)(&row, &mut self.contributions);
+        (self.metric.contribute)(row, &mut self.contributions);
         if let Some(orders) = &mut self.orders
+            && visit.segments.iter().any(|it| {
+                it.has_details(&mut self.order_events, |it| {
+                    it.values_of(HitKind::ORDER).next().is_some()
+                })
+            })
             && orders.search(visit)
         {
             visit.list_events(&ALL_TIME, &mut self.events)?;

@@ -3,7 +3,7 @@
 use std::{iter::repeat_n, ops::Range};
 
 use hashbrown::HashMap;
-use ringtail_analytics::{DAY_MS, VisitorHistory, block::IdSet};
+use ringtail_analytics::{DAY_MS, ExpiryBounds, VisitorHistory, block::IdSet};
 use ringtail_proto::UnixMillis;
 
 use super::{
@@ -113,11 +113,15 @@ impl Analyzer<'_> {
             .and_then(|cell| Some(labels.number(cell.group.clone()?)));
         let mut sum = CohortFold::default();
         let mut total = CohortCounts::default();
-        for fold in self.fold_in_passes(read, |fold: &mut CohortFold, visits| {
-            let groups = fold.groups.len();
-            fold.add_person(query, visits, cell_group);
-            self.track_rows(fold.groups.len() - groups);
-        })? {
+        for fold in self.fold_in_passes(
+            !query.is_by_order || query.groups_by_first_visit,
+            read,
+            |fold: &mut CohortFold, visits| {
+                let groups = fold.groups.len();
+                fold.add_person(query, visits, cell_group);
+                self.track_rows(fold.groups.len() - groups);
+            },
+        )? {
             fold.cohorts.values().for_each(|counts| total.add(counts));
             for (sums, rows) in [
                 (&mut sum.cohorts, fold.cohorts),
@@ -150,10 +154,15 @@ impl Analyzer<'_> {
         let mut windows = self.read(&query.period, |window| {
             read_window(window, query, labels, None, bins)
         })?;
+        let view = self.source.scan.view;
+        let earlier = view.visits_from_ms()..query.period.start;
+        if earlier.is_empty() && view.expiry() == ExpiryBounds::NONE {
+            return Ok(windows);
+        }
         let mut people = people_with(&windows, |visit| {
             visit.is_identified && (!query.is_by_order || !visit.purchases.is_empty())
         });
-        let earlier = self.source.scan.view.visits_from_ms()..query.period.start;
+
         windows.push(self.read_summaries(&people, |history| {
             Vec::from_iter(restore_history(history, earlier.start, query, labels))
         })?);
@@ -260,6 +269,10 @@ fn read_window(
             .as_ref()
             .is_some_and(|it| it.field.is_event_field());
     let (mut kept, mut events) = (WindowRecords::in_bins(bins.clone()), Vec::new());
+    window.narrow_to(bins);
+    if query.is_by_order && !query.groups_by_first_visit {
+        window.prefilter(&Filter::purchases());
+    }
     window.for_each_visit(|visit| {
         let person = visit.person();
         // The period's own windows have all events of a visit that reaches into it.

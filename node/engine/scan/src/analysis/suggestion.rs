@@ -50,6 +50,7 @@ impl Analyzer<'_> {
     ) -> Result<Vec<SuggestedStep>, ScanError> {
         let labels = Labels::new(self);
         let windows = self.read(period, |window| {
+            window.prefilter(conversion);
             let (mut scope, mut conversion) = (
                 EventMatcher::for_scope(window),
                 EventMatcher::new(window, conversion),

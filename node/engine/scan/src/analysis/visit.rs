@@ -78,6 +78,13 @@ impl<'v, 'w> Visit<'v, 'w> {
         &self.visits.blocks
     }
 
+    /// Returns the time of the first event, which may be an engagement event.
+    pub(super) fn first_event_ms(&self) -> i64 {
+        self.segments.first().map_or(self.key.start_ms, |first| {
+            first.time_ms(first.segment.first)
+        })
+    }
+
     /// Returns the time of the last event, which may be an engagement event.
     pub(super) fn end_ms(&self) -> i64 {
         self.segments
@@ -88,7 +95,7 @@ impl<'v, 'w> Visit<'v, 'w> {
     /// Makes the history fields available.
     pub(super) fn find_history(&mut self) {
         if let Some(first) = self.segments.first() {
-            self.attributes.history = self.visits.history(first.segment);
+            self.attributes.history = self.visits.history(first);
         }
     }
 
@@ -284,7 +291,7 @@ impl<'v, 'w> Visit<'v, 'w> {
 
     /// Returns the mark of the order that an event represents.
     pub(super) fn order_mark(&self, event: &VisitEvent) -> Option<u64> {
-        self.extras(event, HitKind::ORDER).next()?.parse().ok()
+        event.reference().order_mark(self.blocks())
     }
 
     fn details(&self, event: &VisitEvent) -> Option<&'w Details> {

@@ -124,6 +124,7 @@ impl Analyzer<'_> {
         filter: &Filter,
     ) -> Result<Option<u64>, ScanError> {
         let found = self.read_ranges(&[period], |window| {
+            window.prefilter(filter);
             let (mut matcher, mut found) = (EventMatcher::new(window, filter), None);
             window.for_each_visit(|visit| {
                 if found.is_none_or(|(key, _)| visit.key < key) && matcher.search(visit) {
@@ -222,10 +223,13 @@ impl Analyzer<'_> {
                 list.only_engagement = window.empty_visits * weight;
             }
             list.selected.sort_unstable();
+            list.selected.shrink_to_fit();
             self.track_memory(2 * size_of_val(list.selected.as_slice()));
             Ok(list)
         })?;
         let mut sum = VisitList::default();
+        sum.selected
+            .reserve_exact(windows.iter().map(|it| it.selected.len()).sum());
         for list in windows {
             sum.selected.extend(list.selected);
             sum.filtered += list.filtered;

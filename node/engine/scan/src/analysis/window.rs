@@ -1,16 +1,22 @@
 //! The visits that start in one part of a period.
 
-use std::sync::atomic::Ordering::Relaxed;
+use std::{ops::Range, sync::atomic::Ordering::Relaxed};
 
 use ringtail_analytics::block::{BlockSegment, ColumnSet};
 
-use super::{analyzer::Analyzer, visit::Visit};
+use super::{
+    analyzer::Analyzer,
+    bins::{BINS, bin_of},
+    visit::Visit,
+};
 use crate::{
     Field, Filter, ScanError, ScanQuery,
+    evaluator::{FilterEvaluator, SegmentMatch},
     fold::{ScanFold, Tallies},
     goals::GoalMatcher,
     site_visits::{SiteVisits, row_error_for},
     whole_visits::{SegmentLocation, SegmentRef, for_each_visit},
+    windows::{BlockForm, has_hour_in},
 };
 
 /// The number of visits between two checks of the limits.
@@ -22,10 +28,13 @@ pub(super) struct Window<'a> {
     pub(super) visits: &'a SiteVisits,
     /// Whether unlisted events affect the result.
     pub(super) is_in_period: bool,
+    /// Whether the analysis lists the events of visits. It is true unless a reader clears it.
+    pub(super) needs_times: bool,
     /// The number of skipped visits that have only engagement events.
     pub(super) empty_visits: u64,
-    /// A query with all registered fields and measures, which determines the columns to decompress.
+    /// A query with all registered fields and measures, which determines the columns to decompress. Its filter is the prefilter.
     needs: ScanQuery,
+    bins: Range<usize>,
 }
 
 impl<'a> Window<'a> {
@@ -40,10 +49,11 @@ impl<'a> Window<'a> {
         Self {
             analyzer,
             visits,
-
             is_in_period: false,
+            needs_times: true,
             empty_visits: 0,
             needs,
+            bins: 0..BINS,
         }
     }
 
@@ -57,13 +67,24 @@ impl<'a> Window<'a> {
         self.require_fields(&[Field::Title]);
     }
 
-    pub(super) fn needs_descriptions(&self) -> bool {
-        self.needs.needs_descriptions()
+    /// Returns the form of blocks that has all required values.
+    pub(super) fn block_form(&self) -> BlockForm {
+        if self.needs.needs_descriptions() {
+            BlockForm::Hours
+        } else {
+            BlockForm::Joined
+        }
     }
 
-    /// Returns whether the blocks lack required values. The window then yields no visits, and must be loaded again.
-    pub(super) fn is_incomplete(&self) -> bool {
-        self.visits.lacks_descriptions && self.needs_descriptions()
+    /// Allows the window to skip visits without a matching event. It finds most of them without assembling them.
+    pub(super) fn prefilter(&mut self, filter: &Filter) {
+        self.require_filter(filter);
+        self.needs.filter = filter.with_combined_items();
+    }
+
+    /// Allows the window to skip the visits of the people outside some bins.
+    pub(super) fn narrow_to(&mut self, bins: &Range<usize>) {
+        self.bins = bins.clone();
     }
 
     /// Requires the properties, the revenue and the other extras of events, which one column holds.
@@ -99,11 +120,10 @@ impl<'a> Window<'a> {
         &mut self,
         mut each: impl FnMut(&Visit<'_, 'a>) -> Result<(), ScanError>,
     ) -> Result<(), ScanError> {
-        if self.is_incomplete() {
-            return Ok(());
+        let mut columns = self.needs.columns(&self.visits.range, true);
+        if self.needs_times {
+            columns.add_times();
         }
-        let mut columns = self.needs.columns(&self.visits.range);
-        columns.add_times();
         let needs = |predicate: fn(&Field) -> bool| self.needs.group_by.iter().any(predicate);
         let (with_entry, with_exit) = (
             needs(Field::is_entry_or_exit_field),
@@ -116,7 +136,7 @@ impl<'a> Window<'a> {
         }
         let mut is_unpacked = vec![false; self.visits.blocks.len()];
         let (mut seen, mut empty) = (0, 0);
-        self.assemble_visits(|segments, user| {
+        self.assemble_visits(&columns, |segments, user| {
             if !self.visits.owns(segments) {
                 return Ok(());
             }
@@ -154,10 +174,23 @@ impl<'a> Window<'a> {
     /// Calls `each` with the segments and the user of every visit whose run overlaps the window.
     fn assemble_visits(
         &self,
+        columns: &ColumnSet,
         mut each: impl FnMut(&[SegmentRef<'a>], Option<u64>) -> Result<(), ScanError>,
     ) -> Result<(), ScanError> {
         let user_of = |segment: &BlockSegment| self.visits.people.as_ref()?.links.user(segment);
-        let (mut partial, mut users) = (Vec::new(), Vec::new());
+        let is_shared = |segment: &BlockSegment| {
+            self.visits
+                .people
+                .as_ref()
+                .is_some_and(|it| it.links.is_shared(segment.visitor))
+        };
+        let mut goals = self.goal_matcher();
+        let mut filter = FilterEvaluator::new(
+            &self.needs.filter,
+            &goals,
+            self.analyzer.source.scan.is_cancelled,
+        );
+        let (mut partial, mut whole, mut users) = (Vec::new(), Vec::new(), Vec::new());
         let mut blocks: Vec<_> = self.visits.blocks.iter().enumerate().collect();
         blocks.sort_by_key(|(_, block)| block.hour);
         let next_hours = blocks
@@ -170,20 +203,39 @@ impl<'a> Window<'a> {
             block
                 .unpack(&ColumnSet::default())
                 .map_err(row_error_for(block))?;
-            // A separate loop lets the memory loads of the users overlap.
-            users.clear();
-            users.extend(block.segments().iter().map(user_of));
-            for ((number, segment), user) in (0..).zip(block.segments()).zip(&users) {
+            let mut passes = Vec::new();
+            if !self.needs.filter.is_everything() && has_hour_in(block, &self.visits.range) {
+                block.unpack(columns).map_err(row_error_for(block))?;
+                passes = filter
+                    .prefilter(index, &self.visits.blocks, &mut goals)
+                    .by_segment(block);
+            }
+            let candidates = self.visits.candidates(index);
+            whole.clear();
+            for (number, segment) in (candidates.start as u32..)
+                .zip(block.segments().get(candidates).unwrap_or_default())
+            {
                 if !self.visits.is_needed(index, segment) {
                     continue;
                 }
-                if segment.has_whole_run() {
-                    each(
-                        SegmentRef::new(index as u32, block, number).as_slice(),
-                        *user,
-                    )?
-                } else {
-                    partial.push((segment.run.1, SegmentLocation::new(segment, index, number)))
+                if !segment.has_whole_run() {
+                    partial.push((segment.run.1, SegmentLocation::new(segment, index, number)));
+                } else if passes.get(number as usize) != Some(&SegmentMatch::No)
+                    || block.unlisted(number).is_some()
+                {
+                    whole.extend(SegmentRef::new(index as u32, block, number));
+                }
+            }
+            // A separate loop lets the memory loads of the users overlap.
+            users.clear();
+            users.extend(whole.iter().map(|it| user_of(it.segment)));
+            for (visit, user) in whole.iter().zip(&users) {
+                let bin = bin_of(user.unwrap_or(visit.segment.owner()));
+                if self.bins.contains(&bin)
+                    || is_shared(visit.segment)
+                    || visit.unlisted().is_some()
+                {
+                    each(std::slice::from_ref(visit), *user)?;
                 }
             }
             // A run is assembled as soon as it is complete, while its blocks are still in the CPU cache.

@@ -42,6 +42,14 @@ pub(crate) enum PrefilterResult {
 }
 
 impl PrefilterResult {
+    /// Returns the result for each segment of the block.
+    pub(crate) fn by_segment(self, block: &VisitBlock) -> Vec<SegmentMatch> {
+        match self {
+            Self::Uniform(passes) => vec![passes; block.segments().len()],
+            Self::BySegment(by_segment) => by_segment,
+        }
+    }
+
     /// Combines two results with a logical AND.
     pub(crate) fn and(self, other: Self, segments: &[BlockSegment]) -> Self {
         match (self, other) {

@@ -40,7 +40,14 @@ impl ScanFold<'_> {
     /// Adds the samples of a visit's matching events, including engagement events, to their rows.
     pub(super) fn collect_vitals(&mut self, visit: &VisitRef, segments: &[SegmentRef<'_>]) {
         for (number, events) in &self.passing {
-            let Some(segment) = segments.get(*number) else {
+            let has_sample = |it: &&SegmentRef<'_>| {
+                it.has_details(&mut self.vitals, |it| {
+                    it.values
+                        .iter()
+                        .any(|it| HitKind::WEB_VITALS.contains(&it.kind))
+                })
+            };
+            let Some(segment) = segments.get(*number).filter(has_sample) else {
                 continue;
             };
             let times = EventTimes::new(segment, self.is_split(segment));

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use ringtail_analytics::Dimension;
-use ringtail_proto::{HourStart, SiteRow, stored::ZoneTransition};
+use ringtail_proto::{HourStart, RowWrite, SiteRow, stored::ZoneTransition};
 use ringtail_scan::{Field, Filter, Matcher, Measure, Scan, ScanCache, ScanQuery, ScanResult};
 
 use crate::{
@@ -48,19 +48,25 @@ fn joined_days_give_the_rows_of_their_hours_in_any_window_and_zone() {
             from_ms: 0,
             offset_seconds,
         }];
-        // The busy hour keeps some days from being joined in the smaller windows.
-        let busy = (100..400).map(|visitor| view(visitor, MONDAY + 73 * HOUR, "/busy"));
+        // The busy hour ends a block, and the hour without event lists is not joined.
+        let busy = (100..400)
+            .map(|visitor| view(visitor, MONDAY + 73 * HOUR, "/busy"))
+            .chain([view(400, MONDAY + 130 * HOUR, "/old").before_event_lists()]);
         let site = stored_with(
             settings,
             long_visits(gap_minutes).into_iter().chain(busy).collect(),
         );
+        let joined = [1, 40, usize::MAX].map(|block_events| {
+            let mut site = site.clone();
+            site.join_days(block_events);
+            site
+        });
         for hours in [[0, 200], [30, 60], [24, 48], [25, 110]] {
             let query = by_pages(hours);
             let expected = text(&run_query(&site, &query, 2));
             for window_bytes in (0..14).map(|step| (2_000.0 * 1.6_f64.powi(step)) as usize) {
-                let cache = cache();
-                for run in 0..3 {
-                    let (found, _) = scan(&site, &cache, &query, window_bytes);
+                for (run, site) in joined.iter().enumerate() {
+                    let (found, _) = scan(site, &cache(), &query, window_bytes);
                     assert_eq!(
                         text(&found),
                         expected,
@@ -73,15 +79,19 @@ fn joined_days_give_the_rows_of_their_hours_in_any_window_and_zone() {
 }
 
 #[test]
-fn a_day_is_joined_on_its_second_read_and_follows_late_events() {
+fn a_joined_day_replaces_its_hours_and_follows_late_events() {
     let mut hits = long_visits(25);
     hits.push(view(500, MONDAY + 370 * HOUR, "/"));
     let (mut site, cache, query) = (stored(30, hits), cache(), by_pages([0, 390]));
-    let [(before, from_hours), (_, joining), (_, from_days)] =
-        [(); 3].map(|()| scan(&site, &cache, &query, 64 << 20));
-    assert!(
-        joining > from_hours.max(from_days),
-        "{from_hours} {joining} {from_days}"
+    let before = run_query(&site, &query, 1);
+    site.join_days(usize::MAX);
+    let mut without_hours = site.clone();
+    without_hours
+        .rows
+        .retain(|row, _| !matches!(row, SiteRow::Rows(_)));
+    assert_eq!(
+        text(&scan(&without_hours, &cache, &query, 64 << 20).0),
+        text(&before)
     );
     site.apply_at(
         MONDAY + 401 * HOUR,
@@ -90,36 +100,115 @@ fn a_day_is_joined_on_its_second_read_and_follows_late_events() {
     site.checkpoint();
     let expected = text(&run_query(&site, &query, 2));
     assert_ne!(expected, text(&before));
-    for run in 0..3 {
+    for run in 0..2 {
         assert_eq!(
             text(&scan(&site, &cache, &query, 64 << 20).0),
             expected,
             "run {run}"
         );
+        site.join_days(usize::MAX);
     }
 }
 
 #[test]
-fn a_damaged_hour_does_not_affect_the_next_day() {
-    let hits = (0..48).map(|hour| view(1 + hour as u64, MONDAY + hour * HOUR, "/"));
-    let (mut site, query) = (stored(30, hits.collect()), by_pages([24, 48]));
-    let (expected, row) = (
-        text(&run_query(&site, &query, 2)),
-        SiteRow::Rows(HourStart(MONDAY + 10 * HOUR)),
+fn a_damaged_hour_is_not_joined_and_does_not_affect_the_others() {
+    let hits = (0..24).map(|hour| view(1 + hour as u64, MONDAY + hour * HOUR, "/"));
+    let (mut site, query) = (stored(30, hits.collect()), by_pages([11, 24]));
+    let expected = text(&run_query(&site, &query, 2));
+    site.join_days(usize::MAX);
+    for (row, _) in site.joined_rows() {
+        site.rows.remove(&row);
+    }
+    site.rows
+        .get_mut(&SiteRow::Rows(HourStart(MONDAY + 10 * HOUR)))
+        .unwrap()
+        .truncate(20);
+    site.join_days(usize::MAX);
+    assert_eq!(
+        site.joined_rows().len(),
+        3,
+        "a directory and a block on each side"
     );
-    let intact = site.rows[&row].clone();
-    for position in 0..intact.len() {
-        let mut damaged = intact.to_vec();
-        damaged[position] ^= 0xff;
-        site.rows.insert(row, damaged.into());
-        let cache = cache();
-        for run in 0..3 {
-            assert_eq!(
-                text(&scan(&site, &cache, &query, 64 << 20).0),
-                expected,
-                "byte {position}, run {run}"
-            );
+    assert_eq!(text(&scan(&site, &cache(), &query, 64 << 20).0), expected);
+    Scan::new(&by_pages([0, 24]))
+        .run(&source(&site.state().view(), &site.rows, &cache()))
+        .unwrap_err();
+}
+
+#[test]
+fn the_hours_replace_a_damaged_or_missing_row_of_a_joined_day() {
+    let mut intact = stored(30, long_visits(25));
+    let sales = query(
+        Filter::Value(Field::Revenue, Matcher::new(|_| true)),
+        &[Dimension::Source],
+        [30, 60],
+        Measure::Revenue,
+    );
+    let queries =
+        [by_pages([30, 60]), sales].map(|query| (text(&run_query(&intact, &query, 1)), query));
+    intact.join_days(60);
+    for (row, value) in intact.joined_rows() {
+        let mut flipped = value.to_vec();
+        flipped[value.len() / 2] ^= 1;
+        for value in [Some(flipped.into()), None] {
+            let mut site = intact.clone();
+            site.write(vec![RowWrite { row, value }]);
+            for (expected, query) in &queries {
+                assert_eq!(
+                    text(&scan(&site, &cache(), query, 1).0),
+                    *expected,
+                    "{row:?}"
+                );
+            }
         }
+    }
+}
+
+#[test]
+fn scans_with_one_filter_share_the_visits_that_it_selects() {
+    // Only the first event has the source, and some visits cross an hour or midnight.
+    let hits = (0..400).flat_map(|number| {
+        let (visitor, start) = (1 + number as u64, MONDAY + number * 7 * MINUTE);
+        [
+            view(visitor, start, "/").via(&(number % 12).to_string()),
+            view(visitor, start + 20 * MINUTE, "/later"),
+        ]
+    });
+    let (mut site, cache) = (stored(30, hits.collect()), cache());
+    let from = |source: &'static str, by: &[Dimension]| {
+        let matcher = Matcher::new(move |it| it == source).with_key(source);
+        query(
+            Filter::Value(Field::Dimension(Dimension::Source), matcher),
+            by,
+            [0, 48],
+            Measure::WholeVisits,
+        )
+    };
+    let queries = [
+        // This scan also skips the visits without properties, which the others need.
+        (
+            ScanQuery {
+                group_by: vec![Field::PropertyName],
+                ..from("0", &[])
+            },
+            false,
+        ),
+        (from("0", &[]), false),
+        (from("0", &[Dimension::Country]), true),
+        (from("0", &[Dimension::ExitPage]), false),
+        (from("1", &[Dimension::Country]), false),
+    ];
+    let expected = queries
+        .each_ref()
+        .map(|(query, _)| text(&run_query(&site, query, 1)));
+    site.join_days(usize::MAX);
+    for ((query, is_shared), expected) in queries.iter().zip(expected) {
+        let (found, read_bytes) = scan(&site, &cache, query, 64 << 20);
+        assert_eq!(
+            (text(&found), read_bytes == 0),
+            (expected, *is_shared),
+            "{query:?}"
+        );
     }
 }
 
@@ -133,7 +222,8 @@ fn folded_values_make_only_the_visits_of_their_hour_inexact() {
         )
     });
     let later = [50, 70].map(|minutes| view(9_000, MONDAY + 3 * HOUR + minutes * MINUTE, "/rare"));
-    let (site, cache) = (stored(30, flood.chain(later).collect()), cache());
+    let (mut site, cache) = (stored(30, flood.chain(later).collect()), cache());
+    site.join_days(usize::MAX);
     let filter = Filter::Value(
         Field::Dimension(Dimension::EntryPage),
         Matcher::new(|page| page == "/rare"),
@@ -141,12 +231,10 @@ fn folded_values_make_only_the_visits_of_their_hour_inexact() {
     // The second period has the end of a visit that begins in the capped hour.
     for (hours, lacks_values) in [([0, 24], true), ([4, 24], true), ([5, 24], false)] {
         let query = query(filter.clone(), &[], hours, Measure::WholeVisits);
-        for run in 0..3 {
-            assert_eq!(
-                scan(&site, &cache, &query, 64 << 20).0.lacks_values,
-                lacks_values,
-                "hours {hours:?}, run {run}"
-            );
-        }
+        assert_eq!(
+            scan(&site, &cache, &query, 64 << 20).0.lacks_values,
+            lacks_values,
+            "hours {hours:?}"
+        );
     }
 }

@@ -34,8 +34,7 @@ fn plan() -> Field {
     Field::Property(Text::from_static("plan"))
 }
 
-/// Runs a query twice, and asserts that the results are equal. With one thread, the second run joins the days. With several,
-/// each hour is a window.
+/// Runs a query on the hours, again with cached excerpts, and then on joined days. All three results must be equal.
 pub fn run_query(site: &TestSite, query: &ScanQuery, threads: usize) -> ScanResult {
     let (view, cache) = (site.state().view(), cache());
     let mut source = source(&view, &site.rows, &cache);
@@ -44,6 +43,14 @@ pub fn run_query(site: &TestSite, query: &ScanQuery, threads: usize) -> ScanResu
         (source.limits.window_bytes, source.run_on_threads) = (1, &on_two_threads);
     }
     assert_eq!(text(&Scan::new(query).run(&source).unwrap()), text(&first));
+    let (mut joined, cache) = (site.clone(), crate::sources::cache());
+    joined.join_days(if threads > 1 { 9 } else { usize::MAX });
+    (source.rows, source.cache) = (&joined.rows, &cache);
+    assert_eq!(
+        text(&Scan::new(query).run(&source).unwrap()),
+        text(&first),
+        "from joined days"
+    );
     first
 }
 

@@ -550,3 +550,25 @@ fn planning_fails_unless_the_history_reproduces_the_rows() {
     let reason = reason_for_replay(&site, &without_jane());
     assert!(reason.contains("stored minute"), "{reason}");
 }
+
+#[test]
+fn a_joined_day_does_not_keep_the_person() {
+    let hits = [
+        view(JANE, MONDAY, "/jane"),
+        view(1, MONDAY, "/"),
+        view(1, MONDAY + 3 * DAY, "/"),
+    ];
+    let [mut site, expected] = [&hits[..], &hits[1..]].map(|hits| {
+        let mut site = site_with(hits);
+        site.checkpoint();
+        site.join_days(usize::MAX);
+        site
+    });
+    assert_ne!(site.joined_rows(), expected.joined_rows());
+    let (plan, _) = plan(&mut site, &without_jane()).unwrap();
+    send_steps(&mut site, &plan.steps);
+    site.checkpoint();
+    assert_eq!(site.joined_rows(), []);
+    site.join_days(usize::MAX);
+    assert_eq!(site.joined_rows(), expected.joined_rows());
+}

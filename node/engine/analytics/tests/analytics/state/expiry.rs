@@ -212,3 +212,25 @@ fn site_without_entries_has_a_state_hash() {
     let hash = empty.state_hash(&TestSite::new().rows).unwrap();
     assert_ne!(hash, [0; 32]);
 }
+
+#[test]
+fn an_expired_day_loses_its_joined_rows_and_is_not_joined_again() {
+    let mut site = site_with(&history());
+    site.checkpoint();
+    site.join_days(usize::MAX);
+    let first_row = |site: &TestSite| site.joined_rows()[0].0;
+    assert_eq!(
+        first_row(&site),
+        SiteRow::DayRollup(HourStart(MONDAY), 65_536)
+    );
+    expire(&mut site);
+    assert_eq!(
+        first_row(&site),
+        SiteRow::DayRollup(HourStart(KEPT), 65_536)
+    );
+    site.join_days(usize::MAX);
+    assert_eq!(
+        first_row(&site),
+        SiteRow::DayRollup(HourStart(KEPT), 65_536)
+    );
+}

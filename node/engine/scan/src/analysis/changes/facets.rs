@@ -1,7 +1,7 @@
 //! The segments that can explain a change.
 //!
-//! A visit has one label for each of five profiles. Every segment is a set of labels of one profile, so a pass over the
-//! visits updates five sums instead of one for each facet.
+//! A visit has one label for each of four profiles, and one for its entry page. Every segment is a set of labels of one profile,
+//! or a single page. A pass over the visits therefore updates only two sums: that of the page, and that of the combination of profiles.
 
 use std::collections::BTreeMap;
 
@@ -11,20 +11,13 @@ use ringtail_analytics::Dimension::{
 };
 use ringtail_proto::Text;
 
-use super::super::{labels::Labels, visit::Visit, window::Window};
-use crate::{
-    Field, Filter, goals::GoalMatcher, groups::Groups, refs::EventRef, value_cache::ValueCache,
-};
-
 /// The dimensions of each profile. Except in the last, they are stored in one dictionary entry.
-const PROFILES: [&[Dimension]; PROFILE_COUNT] = [
+pub(super) const PROFILES: [&[Dimension]; 4] = [
     &[Source, Channel, UtmCampaign],
     &[Os, Device, Browser, BrowserVersion],
     &[Country],
-    &[EntryPage],
     &[Source, Os, Device, Country],
 ];
-pub(super) const PROFILE_COUNT: usize = 5;
 
 /// The dimensions that define segments, each with a factor on its score. The factors make the more useful name win if two
 /// segments have nearly the same visits, as "iPhone" and "Safari 18" can.
@@ -61,29 +54,116 @@ pub(super) struct Segment {
     pub(super) labels: Vec<usize>,
 }
 
-/// Returns the segments of all facets, in an order that does not depend on the labels' numbers.
-pub(super) fn segments(profiles: &[Profile]) -> Vec<Segment> {
+/// The labels of all visits and the segments that they form. The profiles have the first labels, and the pages the others.
+pub(super) struct Facets {
+    /// The number and the labels of each combination of profiles, in an order that does not depend on those numbers.
+    pub(super) combinations: Vec<(usize, [usize; PROFILES.len()])>,
+    pub(super) first_page: usize,
+    pub(super) label_count: usize,
+    /// The segments of all facets, also in such an order.
+    pub(super) segments: Vec<Segment>,
+}
+
+impl Facets {
+    /// Adds the last profile to each combination of the others, and forms the segments.
+    pub(super) fn new(
+        mut profiles: Vec<Profile>,
+        combinations: &[[u32; 3]],
+        pages: &[&str],
+    ) -> Self {
+        let mut ordered = Vec::from_iter(profiles.iter().zip(0..));
+        ordered.sort_unstable();
+        // The values that a profile passes on to the last one are its first, so the profiles that share them are adjacent.
+        let shared = |(index, values): &Profile| {
+            Vec::from_iter(values.iter().take(if *index == 1 { 2 } else { 1 }).cloned())
+        };
+        let (mut places, mut parts) = (vec![(0, 0); profiles.len()], Vec::new());
+        for (rank, (profile, label)) in (0_u32..).zip(ordered) {
+            let part = shared(profile);
+            if parts.last() != Some(&part) {
+                parts.push(part);
+            }
+            if let Some(place) = places.get_mut::<usize>(label) {
+                *place = (rank, parts.len() - 1);
+            }
+        }
+        let place = |label: u32| places.get(label as usize).copied().unwrap_or_default();
+        let mut ordered = Vec::from_iter(combinations.iter().copied().enumerate());
+        ordered.sort_by_cached_key(|(_, labels)| {
+            labels
+                .iter()
+                .fold(0, |key, it| key << 32 | u128::from(place(*it).0))
+        });
+        let mut last_labels = HashMap::new();
+        let combinations = Vec::from_iter(ordered.into_iter().map(|(number, labels)| {
+            let last = last_labels
+                .entry(labels.map(|it| place(it).1))
+                .or_insert_with_key(|own| {
+                    let values = own.iter().filter_map(|part| parts.get(*part)).flatten();
+                    profiles.push((PROFILES.len() - 1, values.cloned().collect()));
+                    profiles.len() - 1
+                });
+            let [source, client, country] = labels.map(|it| it as usize);
+            (number, [source, client, country, *last])
+        }));
+        Self {
+            combinations,
+            first_page: profiles.len(),
+            label_count: profiles.len() + pages.len(),
+            segments: segments(&profiles, pages),
+        }
+    }
+
+    /// Returns a value for each combination by its number, which `of` computes from its labels.
+    pub(super) fn by_combination<T: Clone>(&self, of: impl Fn(&[usize]) -> T) -> Vec<T> {
+        let mut values = vec![of(&[]); self.combinations.len()];
+        for (number, labels) in &self.combinations {
+            if let Some(value) = values.get_mut(*number) {
+                *value = of(labels);
+            }
+        }
+        values
+    }
+}
+
+fn segments(profiles: &[Profile], pages: &[&str]) -> Vec<Segment> {
     let mut ordered: Vec<_> = profiles.iter().zip(0..).collect();
     ordered.sort_unstable();
     let mut segments = Vec::new();
     for (facet, (dimensions, preference)) in FACETS.into_iter().enumerate() {
-        let own_profile = PROFILES
-            .iter()
-            .position(|profile| dimensions.iter().all(|it| profile.contains(it)));
-        let mut members: BTreeMap<Vec<Text>, Vec<usize>> = BTreeMap::new();
-        for ((profile, values), label) in ordered
-            .iter()
-            .filter(|((profile, _), _)| Some(*profile) == own_profile)
-        {
+        let mut add = |values, labels| {
+            segments.push(Segment {
+                index: segments.len(),
+                values,
+                preference,
+                facet,
+                labels,
+            })
+        };
+        let Some((own, all)) = PROFILES
+            .into_iter()
+            .enumerate()
+            .find(|(_, all)| dimensions.iter().all(|it| all.contains(it)))
+        else {
+            let mut pages = Vec::from_iter(
+                pages
+                    .iter()
+                    .copied()
+                    .zip(profiles.len()..)
+                    .filter(|(page, _)| !page.is_empty()),
+            );
+            pages.sort_unstable();
+            for (page, label) in pages {
+                add(vec![(EntryPage, page.into())], vec![label]);
+            }
+            continue;
+        };
+        let mut members: BTreeMap<Vec<&Text>, Vec<usize>> = BTreeMap::new();
+        for ((_, values), label) in ordered.iter().filter(|((profile, _), _)| *profile == own) {
             let value_of = |dimension: &Dimension| {
                 let value = values
-                    .get(
-                        PROFILES
-                            .get(*profile)?
-                            .iter()
-                            .position(|it| it == dimension)?,
-                    )?
-                    .clone()?;
+                    .get(all.iter().position(|it| it == dimension)?)?
+                    .as_ref()?;
                 // Direct traffic is a cause that a reader can act on, but a missing campaign or country is not.
                 (!value.is_empty() || matches!(dimension, Source | Channel)).then_some(value)
             };
@@ -91,112 +171,16 @@ pub(super) fn segments(profiles: &[Profile]) -> Vec<Segment> {
                 members.entry(values).or_default().push(*label);
             }
         }
-        segments.extend(members.into_iter().zip(segments.len()..).map(
-            |((values, labels), index)| Segment {
-                index,
-                values: dimensions.iter().copied().zip(values).collect(),
-                preference,
-                facet,
+        for (values, labels) in members {
+            add(
+                dimensions
+                    .iter()
+                    .copied()
+                    .zip(values.into_iter().cloned())
+                    .collect(),
                 labels,
-            },
-        ));
+            );
+        }
     }
     segments
-}
-
-/// Finds the profiles of a window's visits.
-pub(super) struct VisitLabeler {
-    profiles: [ProfileLabeler; PROFILE_COUNT],
-    /// The label of the last profile, keyed by those of the first three, which contain its values.
-    combined: HashMap<[u32; 3], u32>,
-}
-
-impl VisitLabeler {
-    pub(super) fn new(window: &mut Window<'_>) -> Self {
-        Self {
-            profiles: std::array::from_fn(|index| ProfileLabeler::new(window, index)),
-            combined: HashMap::new(),
-        }
-    }
-
-    /// Returns the label of each profile.
-    #[inline]
-    pub(super) fn labels(
-        &mut self,
-        visit: &Visit<'_, '_>,
-        labels: &Labels<'_, Profile>,
-    ) -> [u32; PROFILE_COUNT] {
-        let [stored @ .., last] = &mut self.profiles;
-        let [source, client, country, page] = stored
-            .each_mut()
-            .map(|profile| profile.stored_label(visit, labels));
-        let combined = self
-            .combined
-            .entry([source, client, country])
-            .or_insert_with(|| last.finder.label(visit, labels));
-        [source, client, country, page, *combined]
-    }
-}
-
-/// Finds one profile, with a cache by dictionary entry.
-struct ProfileLabeler {
-    first_field: Field,
-    cache: ValueCache<u32>,
-    finder: ProfileFinder,
-}
-
-/// Finds one profile from the texts of its values.
-struct ProfileFinder {
-    index: usize,
-    groups: Groups,
-    goals: GoalMatcher,
-    known: Vec<u32>,
-}
-
-impl ProfileLabeler {
-    fn new(window: &mut Window<'_>, index: usize) -> Self {
-        let dimensions = PROFILES.get(index).copied().unwrap_or_default();
-        let fields: Vec<_> = dimensions.iter().copied().map(Field::Dimension).collect();
-        window.require_fields(&fields);
-        let goals = window.goal_matcher();
-        let groups = Groups::new(&fields, &Filter::everything(), &goals);
-        Self {
-            first_field: fields
-                .into_iter()
-                .next()
-                .expect("every profile has a dimension"),
-            cache: ValueCache::default(),
-            finder: ProfileFinder {
-                index,
-                groups,
-                goals,
-                known: Vec::new(),
-            },
-        }
-    }
-
-    /// Returns the label of a profile that is stored in one dictionary entry.
-    #[inline]
-    fn stored_label(&mut self, visit: &Visit<'_, '_>, labels: &Labels<'_, Profile>) -> u32 {
-        let entry = self.first_field.value_ref(
-            &visit.attributes,
-            &EventRef::placeholder(None),
-            visit.blocks(),
-        );
-        self.cache
-            .get_or_insert_with(entry, || self.finder.label(visit, labels))
-    }
-}
-
-impl ProfileFinder {
-    fn label(&mut self, visit: &Visit<'_, '_>, labels: &Labels<'_, Profile>) -> u32 {
-        let event = EventRef::placeholder(None);
-        let groups =
-            self.groups
-                .for_event(&visit.attributes, &event, &mut self.goals, visit.blocks());
-        let group = groups.first().copied().unwrap_or_default();
-        labels.translate(&mut self.known, group, || {
-            (self.index, self.groups.values(group))
-        })
-    }
 }

@@ -1,14 +1,12 @@
 //! The greedy search for the causes of a change.
 
-use std::sync::Arc;
-
 use ringtail_analytics::Dimension;
 
 use super::{
     super::{analyzer::Analyzer, metric::MetricShape},
     ChangeQuery,
-    facets::{FACETS, Segment},
-    observations::{Observation, Observations, by_visitor},
+    facets::{FACETS, Facets, Segment},
+    observations::{Observations, VisitSums, add_at},
     statistics::{
         Moments, Quantity, Sample, Weight, chance_of, common_growth_deviance, deviance, growth,
         log_excess,
@@ -57,11 +55,8 @@ pub(super) struct Outcome<'a> {
 }
 
 /// The weighted sums of one period.
+#[derive(Default)]
 pub(super) struct PeriodSums {
-    /// The weight of all visits, which turns a sum of periods into their mean.
-    weight: Weight,
-    /// The further weight of the visits with each label.
-    weights: Vec<Weight>,
     by_segment: Vec<Moments>,
     total: Moments,
 }
@@ -72,7 +67,9 @@ pub(super) struct Search<'a> {
     is_ratio: bool,
     length_ratio: f64,
     periods: [PeriodSums; 2],
-    variation: Variation,
+    /// For both periods, the weight of the visits with each label.
+    weights: [Vec<Weight>; 2],
+    variation: Variation<'a>,
     /// The smallest effect that is worth naming.
     effect_min: f64,
     findings: Vec<Finding<'a>>,
@@ -84,17 +81,6 @@ impl<'a> Search<'a> {
         query: &ChangeQuery<'_>,
         observations: &'a Observations,
     ) -> Result<Self, ScanError> {
-        let history = analyzer.map(&observations.history, |visits| {
-            PeriodSums::new(1, observations.label_count)
-                .summed(analyzer, visits, &observations.segments)
-                .map(Arc::new)
-        })?;
-        let comparisons = query.history.pairs.iter().filter_map(|[before, after]| {
-            Some([
-                Arc::clone(history.get(*before)?),
-                Arc::clone(history.get(*after)?),
-            ])
-        });
         let mut search = Self {
             analyzer,
             observations,
@@ -103,9 +89,9 @@ impl<'a> Search<'a> {
                 MetricShape::Mean | MetricShape::VisitorShare
             ),
             length_ratio: query.length_ratio,
-            periods: [query.before.len(), 1]
-                .map(|periods| PeriodSums::new(periods, observations.label_count)),
-            variation: Variation::new(comparisons.collect(), &observations.segments),
+            periods: Default::default(),
+            weights: [(); 2].map(|()| vec![Weight::ONE; observations.facets.label_count]),
+            variation: Variation::new(observations, &query.history.pairs),
             effect_min: 0.0,
             findings: Vec::new(),
         };
@@ -168,10 +154,10 @@ impl<'a> Search<'a> {
     /// Returns the mean squared difference of the metric in the earlier comparisons, without the largest one, which may be an
     /// incident.
     fn ordinary_variance(&self) -> f64 {
-        let differences = self.variation.comparisons().iter().map(|periods| {
-            self.difference(periods.each_ref().map(|it| it.total))
-                .powi(2)
-        });
+        let differences = self
+            .variation
+            .comparisons()
+            .map(|periods| self.difference(periods.map(|it| it.total)).powi(2));
         let mut squares = Vec::from_iter(differences.filter(|it| it.is_finite()));
         squares.sort_by(f64::total_cmp);
         squares.pop();
@@ -183,6 +169,7 @@ impl<'a> Search<'a> {
         for _ in 0..ROUNDS_MAX {
             let tests = self
                 .observations
+                .facets
                 .segments
                 .iter()
                 .flat_map(|segment| quantities.iter().map(move |it| (segment, *it)));
@@ -190,9 +177,9 @@ impl<'a> Search<'a> {
             let Some(best) = findings.max_by(|one, other| one.score.total_cmp(&other.score)) else {
                 break;
             };
-            for (period, factor) in self.periods.iter_mut().zip(best.weights) {
+            for (weights, factor) in self.weights.iter_mut().zip(best.weights) {
                 for label in &best.segment.labels {
-                    if let Some(weight) = period.weights.get_mut(*label) {
+                    if let Some(weight) = weights.get_mut(*label) {
                         *weight = weight.times(factor);
                     }
                 }
@@ -219,6 +206,10 @@ impl<'a> Search<'a> {
         }
         let [all_before, all_after] = self.totals();
         let [before, after] = self.periods.each_ref().map(|period| period.of(segment));
+        // Most pages occur only in the history.
+        if [before, after] == [Moments::default(); 2] {
+            return None;
+        }
         let (rest_before, rest_after) = (all_before - before, all_after - after);
         let [own, rest] = samples(self.periods.each_ref(), segment, quantity);
         // If a segment differs from the rest, the rest also differs from it. The cause is the one that moved more.
@@ -264,15 +255,7 @@ impl<'a> Search<'a> {
         // Traffic and rates drift for all segments together, so the evidence is the contrast with the rest. Drift cannot
         // explain a drastic change of a rate, so there the segment's own change counts too, which needs less data.
         let fit = common_growth_deviance([own, rest]);
-        let drift = self.variation.of(segment, quantity) / log_excess([own, rest]).0.powi(2);
-        let beyond_drift = |deviance: f64| deviance / (1.0 + deviance * drift.max(0.0));
-        let contrast = beyond_drift(fit);
         let is_drastic = !is_volume && excess.max(excess.recip()) >= DRASTIC_EXCESS;
-        let evidence = if is_drastic {
-            contrast.max(beyond_drift(deviance(own, 1.0)))
-        } else {
-            contrast
-        };
         let is_further_cause = is_drastic
             && !self.findings.is_empty()
             && effect * self.difference(self.totals()) > 0.0;
@@ -282,8 +265,23 @@ impl<'a> Search<'a> {
             1.0
         };
         let size = (before.visitors + after.visitors) / all_visitors;
-        let is_significant = chance_of(contrast) < chance_of(SINGLE_TEST_DEVIANCE) * leniency
-            && chance_of(evidence) < FALSE_FINDING_CHANCE / FACETS.len() as f64 * size * leniency;
+        let is_significant = |drift: f64| {
+            let beyond_drift = |deviance: f64| deviance / (1.0 + deviance * drift.max(0.0));
+            let contrast = beyond_drift(fit);
+            let evidence = if is_drastic {
+                contrast.max(beyond_drift(deviance(own, 1.0)))
+            } else {
+                contrast
+            };
+            chance_of(contrast) < chance_of(SINGLE_TEST_DEVIANCE) * leniency
+                && chance_of(evidence)
+                    < FALSE_FINDING_CHANCE / FACETS.len() as f64 * size * leniency
+        };
+        // Drift only weakens the evidence, and its estimate takes long.
+        let is_significant = is_significant(0.0)
+            && is_significant(
+                self.variation.of(segment, quantity) / log_excess([own, rest]).0.powi(2),
+            );
         let rates = [before + after, rest_before + rest_after]
             .map(|it| it.sample(Quantity::Value, &(all_before + all_after)));
         is_significant.then_some(Finding {
@@ -316,14 +314,37 @@ impl<'a> Search<'a> {
 
     /// Recomputes the sums with the current weights.
     fn sum_visits(&mut self) -> Result<(), ScanError> {
-        let periods: Vec<_> = self
-            .periods
-            .iter()
-            .zip(&self.observations.periods)
-            .collect();
-        let sums = self.analyzer.map(&periods, |(period, visits)| {
-            period.summed(self.analyzer, visits, &self.observations.segments)
-        })?;
+        let Observations {
+            periods,
+            facets,
+            shape,
+            currency,
+            ..
+        } = self.observations;
+        let sums = self.analyzer.map(
+            &Vec::from_iter(self.weights.iter().zip(periods)),
+            |(weights, periods)| {
+                // This weight turns a sum of periods into their mean.
+                let mean = Weight {
+                    volume: (periods.len() as f64).recip(),
+                    rate: 1.0,
+                };
+                let at = |weights: &[Weight], index: usize| {
+                    weights.get(index).copied().unwrap_or(Weight::ONE)
+                };
+                let by_combination = facets.by_combination(|labels| {
+                    labels
+                        .iter()
+                        .map(|it| at(weights, *it))
+                        .fold(mean, Weight::times)
+                });
+                let sums = VisitSums::new(self.analyzer, periods, (*shape, *currency), |visit| {
+                    at(&by_combination, visit.combination)
+                        .times(at(weights, facets.first_page + visit.page))
+                })?;
+                Ok(PeriodSums::new(&sums, facets))
+            },
+        )?;
         for (period, sums) in self.periods.iter_mut().zip(sums) {
             *period = sums;
         }
@@ -332,62 +353,35 @@ impl<'a> Search<'a> {
 }
 
 impl PeriodSums {
-    /// Creates empty sums for the mean of some periods.
-    fn new(periods: usize, labels: usize) -> Self {
-        Self {
-            weight: Weight {
-                volume: (periods as f64).recip(),
-                rate: 1.0,
-            },
-            weights: vec![Weight::ONE; labels],
-            by_segment: Vec::new(),
-            total: Moments::default(),
-        }
-    }
-
-    /// Returns the sums of some visits under the same weights.
-    fn summed(
-        &self,
-        analyzer: &Analyzer<'_>,
-        parts: &[Vec<Observation>],
-        segments: &[Segment],
-    ) -> Result<Self, ScanError> {
-        let (mut by_label, mut total) = (
-            vec![Moments::default(); self.weights.len()],
-            Moments::default(),
-        );
-        for part in parts {
-            analyzer.check()?;
-            for visits in by_visitor(part) {
-                for (visit, moments) in visits.iter().zip(Moments::of_visitor(visits)) {
-                    let weights = visit
-                        .labels
-                        .iter()
-                        .filter_map(|label| self.weights.get(*label as usize));
-                    let moments =
-                        moments.weighted(weights.copied().fold(self.weight, Weight::times));
-                    total = total + moments;
-                    for label in visit.labels {
-                        if let Some(sum) = by_label.get_mut(label as usize) {
-                            *sum = *sum + moments;
-                        }
-                    }
+    pub(super) fn new(sums: &VisitSums, facets: &Facets) -> Self {
+        let (mut by_profile, mut total) = (Vec::new(), Moments::default());
+        for (number, labels) in &facets.combinations {
+            if let Some(moments) = sums
+                .by_combination
+                .get(*number)
+                .filter(|it| **it != Moments::default())
+            {
+                total = total + *moments;
+                for label in labels {
+                    add_at(&mut by_profile, *label, *moments);
                 }
             }
         }
-        let by_segment = segments.iter().map(|segment| {
-            let labels = segment
+        let of_label = |label: &usize| match label.checked_sub(facets.first_page) {
+            Some(page) => sums.by_page.get(page),
+            None => by_profile.get(*label),
+        };
+        let by_segment = facets.segments.iter().map(|segment| {
+            segment
                 .labels
                 .iter()
-                .filter_map(|label| by_label.get(*label));
-            labels.fold(Moments::default(), |sum, moments| sum + *moments)
+                .filter_map(of_label)
+                .fold(Moments::default(), |sum, moments| sum + *moments)
         });
-        Ok(Self {
-            weight: self.weight,
-            weights: self.weights.clone(),
+        Self {
             by_segment: by_segment.collect(),
             total,
-        })
+        }
     }
 
     fn of(&self, segment: &Segment) -> Moments {

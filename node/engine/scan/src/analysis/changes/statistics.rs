@@ -6,7 +6,7 @@
 
 use std::ops::{Add, Sub};
 
-use super::observations::Observation;
+use super::period::Observation;
 
 /// A quantity that is tested.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub(super) enum Quantity {
 }
 
 /// The sums over some visits. A product multiplies a visit's term by the total of its visitor.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, PartialEq)]
 pub(super) struct Moments {
     pub(super) visitors: f64,
     pub(super) value: f64,

@@ -1,10 +1,11 @@
 //! The ordinary variation of segments, from earlier comparisons. A source can differ by a fifth from one week to the next
 //! however many visitors it has, so sampling error alone would find a cause in every week of a large site.
 
-use std::sync::Arc;
+use std::cell::OnceCell;
 
 use super::{
     facets::{FACETS, Segment},
+    observations::Observations,
     search::{PeriodSums, samples},
     statistics::{Quantity, log_excess},
 };
@@ -17,10 +18,12 @@ const OUTLIER_FACTOR: f64 = 6.0;
 const MARGIN: f64 = 1.2;
 
 /// Estimates the variance that sampling does not explain.
-pub(super) struct Variation {
-    comparisons: Vec<[Arc<PeriodSums>; 2]>,
-    /// For each facet, the estimate for each quantity from all its segments.
-    by_facet: [[WeightedMean; 3]; FACETS.len()],
+pub(super) struct Variation<'a> {
+    segments: &'a [Segment],
+    periods: Vec<PeriodSums>,
+    pairs: Vec<[usize; 2]>,
+    /// For each facet, the estimate for each quantity from all its segments. Few are needed, and a facet can have very many segments.
+    by_facet: [[OnceCell<f64>; 3]; FACETS.len()],
 }
 
 #[derive(Clone, Copy, Default)]
@@ -35,26 +38,33 @@ impl WeightedMean {
     }
 }
 
-impl Variation {
-    pub(super) fn new(comparisons: Vec<[Arc<PeriodSums>; 2]>, segments: &[Segment]) -> Self {
-        let mut by_facet = [[WeightedMean::default(); 3]; FACETS.len()];
-        for segment in segments {
-            let means = by_facet.get_mut(segment.facet).into_iter().flatten();
-            for (mean, quantity) in
-                means.zip([Quantity::Visitors, Quantity::Value, Quantity::Purchases])
-            {
-                let own = excess_variance(&comparisons, segment, quantity);
-                (mean.sum, mean.weight) = (mean.sum + own.sum, mean.weight + own.weight);
-            }
-        }
+impl<'a> Variation<'a> {
+    pub(super) fn new(observations: &'a Observations, pairs: &[[usize; 2]]) -> Self {
         Self {
-            comparisons,
-            by_facet,
+            segments: &observations.facets.segments,
+            periods: observations
+                .history
+                .iter()
+                .map(|sums| PeriodSums::new(sums, &observations.facets))
+                .collect(),
+            pairs: pairs.to_vec(),
+            by_facet: Default::default(),
         }
     }
 
-    pub(super) fn comparisons(&self) -> &[[Arc<PeriodSums>; 2]] {
-        &self.comparisons
+    pub(super) fn comparisons(&self) -> impl Iterator<Item = [&PeriodSums; 2]> {
+        self.pairs.iter().filter_map(|[before, after]| {
+            Some([self.periods.get(*before)?, self.periods.get(*after)?])
+        })
+    }
+
+    fn of_facet(&self, facet: usize, quantity: Quantity) -> f64 {
+        let mut mean = WeightedMean::default();
+        for segment in self.segments.iter().filter(|it| it.facet == facet) {
+            let own = excess_variance(self.comparisons(), segment, quantity);
+            (mean.sum, mean.weight) = (mean.sum + own.sum, mean.weight + own.weight);
+        }
+        mean.value()
     }
 
     /// Returns the variance for a segment: that of its facet, or more if the segment itself is unsteady.
@@ -63,26 +73,24 @@ impl Variation {
             .by_facet
             .get(segment.facet)
             .and_then(|means| means.get(quantity as usize))
-            .map_or(0.0, |mean| mean.value());
-        let own = excess_variance(&self.comparisons, segment, quantity);
+            .map_or(0.0, |mean| {
+                *mean.get_or_init(|| self.of_facet(segment.facet, quantity))
+            });
+        let own = excess_variance(self.comparisons(), segment, quantity);
         // The estimate of a small segment is mostly noise, so that of the facet counts like two exact comparisons.
         let prior_weight = 2.0 / TYPICAL_VARIANCE.powi(2);
         MARGIN * of_facet.max((own.sum + of_facet * prior_weight) / (own.weight + prior_weight))
     }
 }
 
-fn excess_variance(
-    comparisons: &[[Arc<PeriodSums>; 2]],
+fn excess_variance<'a>(
+    comparisons: impl Iterator<Item = [&'a PeriodSums; 2]>,
     segment: &Segment,
     quantity: Quantity,
 ) -> WeightedMean {
     let mut mean = WeightedMean::default();
     for periods in comparisons {
-        let (excess, sampling_variance) = log_excess(samples(
-            periods.each_ref().map(Arc::as_ref),
-            segment,
-            quantity,
-        ));
+        let (excess, sampling_variance) = log_excess(samples(periods, segment, quantity));
         let expected = sampling_variance + TYPICAL_VARIANCE;
         if excess.is_finite() {
             mean.sum += (excess.powi(2).min(OUTLIER_FACTOR * expected) - sampling_variance)

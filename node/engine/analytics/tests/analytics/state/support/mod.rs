@@ -8,7 +8,9 @@ use std::{collections::BTreeMap, sync::Arc};
 use bytes::Bytes;
 use ringtail_analytics::{
     CellTable, CompiledRules, Dimension, GenerationState, HitSelection, HourRollup, RuleSet,
-    SiteState, fold_dimension, fold_row,
+    SiteHeader, SiteState,
+    block::{JoinLimits, join_days},
+    fold_dimension, fold_row, roll_up,
 };
 use ringtail_proto::{
     Acquisition, ClientInfo, CurrencyCode, DropReason, Event, EventExtras, EventFlags, EventId,
@@ -361,6 +363,48 @@ impl TestSite {
         }
     }
 
+    /// Writes the rollups that are due, and joins every finished day into blocks of about this many events.
+    pub fn join_days(&mut self, block_events: usize) {
+        let Some(header) = SiteHeader::load(&self.rows).unwrap() else {
+            return;
+        };
+        let hot_from = header.hot_from.unwrap_or(HourStart(i64::MIN));
+        self.write(
+            roll_up(
+                &self.rows,
+                &header.zone,
+                hot_from,
+                header.sketch_key,
+                usize::MAX,
+            )
+            .unwrap(),
+        );
+        loop {
+            let writes = join_days(
+                &self.rows,
+                &header,
+                JoinLimits {
+                    day_events_min: 0,
+                    block_events,
+                },
+            )
+            .unwrap();
+            if writes.is_empty() {
+                return;
+            }
+            self.write(writes);
+        }
+    }
+
+    /// Returns the rows of the joined days.
+    pub fn joined_rows(&self) -> Vec<(SiteRow, Bytes)> {
+        let rows = self.rows.clone().into_iter();
+        rows.filter(
+            |(row, _)| matches!(row, SiteRow::DayRollup(_, code) if *code > u16::MAX.into()),
+        )
+        .collect()
+    }
+
     /// Discards the in-memory state and reloads the last checkpoint from the store.
     pub fn restart(&mut self) {
         self.generation =
@@ -379,7 +423,7 @@ impl TestSite {
 
     pub fn rollup_corrections(&self) -> Vec<RowWrite> {
         let (mut all, mut from) = (Vec::new(), HourStart(i64::MIN));
-        let Some(header) = ringtail_analytics::SiteHeader::load(&self.rows).unwrap() else {
+        let Some(header) = SiteHeader::load(&self.rows).unwrap() else {
             return all;
         };
         let check = |from| ringtail_analytics::check_rollups(&self.rows, &header, from).unwrap();
