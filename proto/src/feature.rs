@@ -171,4 +171,8 @@ features! {
         /// A second copy of the visits of finished days, which scans read faster than their hours.
         JoinedDays,
     }
+    14 => {
+        /// The lists of visitors and the descriptions of joined days.
+        JoinedSupplements,
+    }
 }

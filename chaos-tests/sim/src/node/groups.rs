@@ -49,7 +49,7 @@ pub(super) async fn open_partitions(
     let hosted = directory.hosted_by(node);
     let slots = (*directory.slots()).clone();
     let machine = ring.bug.fault().site_machine(
-        ringtail_aggregator::Aggregator::joining_days(|| true),
+        ringtail_aggregator::Aggregator::joining_days(|_| true),
         host.clock.wall(),
     );
     let partitions = Partitions::open(raft, slots, hosted, machine, deps, options).await?;

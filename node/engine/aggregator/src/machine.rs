@@ -15,7 +15,7 @@ use ringtail_partition::{
     SiteMemory,
 };
 use ringtail_proto::{
-    HourStart, LogIndex, RowReader, RowWrite, SiteGeneration, SiteId, Verdict, VisitPart,
+    Feature, HourStart, LogIndex, RowReader, RowWrite, SiteGeneration, SiteId, Verdict, VisitPart,
     stored::SiteErasure,
 };
 
@@ -27,16 +27,16 @@ const ROLL_UP_DAYS_MAX: usize = 2;
 /// The site machine that builds site states from log entries. By default it joins no days.
 #[derive(Clone, Default)]
 pub struct Aggregator {
-    may_join_days: Option<Arc<dyn Fn() -> bool + Send + Sync>>,
+    has_feature: Option<Arc<dyn Fn(Feature) -> bool + Send + Sync>>,
     /// A step of joining takes tens of megabytes, so the partitions of a node take turns.
     joining: Arc<Mutex<()>>,
 }
 
 impl Aggregator {
-    /// Creates a machine that also [joins finished days](join_days), once `may_join_days` returns true.
-    pub fn joining_days(may_join_days: impl Fn() -> bool + Send + Sync + 'static) -> Self {
+    /// Creates a machine that also [joins finished days](join_days), as far as the features of its ring allow.
+    pub fn joining_days(has_feature: impl Fn(Feature) -> bool + Send + Sync + 'static) -> Self {
         Self {
-            may_join_days: Some(Arc::new(may_join_days)),
+            has_feature: Some(Arc::new(has_feature)),
             joining: Arc::default(),
         }
     }
@@ -67,14 +67,14 @@ impl SiteMachine for Aggregator {
         };
         let (zone, key) = (&header.zone, header.sketch_key);
         let writes = roll_up(rows, zone, hot_from, key, ROLL_UP_DAYS_MAX).map_err(roll_up_error)?;
-        if writes.is_empty()
-            && self
-                .may_join_days
-                .as_ref()
-                .is_some_and(|may_join| may_join())
-        {
+        let has_feature = |feature| self.has_feature.as_ref().is_some_and(|has| has(feature));
+        if writes.is_empty() && has_feature(Feature::JoinedDays) {
             let _turn = self.joining.lock();
-            return join_days(rows, &header, JoinLimits::default()).map_err(SiteMachineError::Read);
+            let limits = JoinLimits {
+                with_supplements: has_feature(Feature::JoinedSupplements),
+                ..JoinLimits::default()
+            };
+            return join_days(rows, &header, limits).map_err(SiteMachineError::Read);
         }
         Ok(writes)
     }

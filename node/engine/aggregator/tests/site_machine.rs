@@ -9,9 +9,9 @@ use ringtail_analytics::{Exclusion, ExclusionSubject, RuleSet, SiteView};
 use ringtail_checkpoint::{CheckpointStore, GroupBatch, GroupStore, MemoryStore, SiteReader};
 use ringtail_partition::{ApplyAt, SiteChange, SiteMachine, SiteMachineError, SiteMachineState};
 use ringtail_proto::{
-    Acquisition, ClientInfo, DropReason, Event, EventFlags, EventId, Geo, GroupId, HourStart,
-    LogIndex, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow, Text, UnixMillis, Verdict,
-    VisitorId,
+    Acquisition, ClientInfo, DropReason, Event, EventFlags, EventId, Feature, Geo, GroupId,
+    HourStart, LogIndex, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow, Text, UnixMillis,
+    Verdict, VisitorId,
     stored::{BatchWriter, EventBatch, SiteCommand, SiteSettings, site_command::Change},
 };
 
@@ -297,14 +297,16 @@ fn days_are_joined_only_once_the_ring_allows_it() {
     }
     store.write(state.checkpoint(&store.reader()).unwrap());
     let directory = SiteRow::DayRollup(HourStart(START), 65_536);
-    for (may_join, directories) in [(false, 0), (true, 1)] {
+    let last = SiteRow::DayRollup(HourStart(START), u32::MAX);
+    let features = [Feature::JoinedDays, Feature::JoinedSupplements];
+    for (count, rows) in [(0, 0), (1, 2), (2, 7)] {
         for _ in 0..3 {
             store.write(
-                Aggregator::joining_days(move || may_join)
+                Aggregator::joining_days(move |it| features[..count].contains(&it))
                     .roll_up(SITE, &store.reader())
                     .unwrap(),
             );
         }
-        assert_eq!(store.count(directory, directory), directories);
+        assert_eq!(store.count(directory, last), rows);
     }
 }

@@ -1,5 +1,7 @@
 //! A site's time zone as stored in the log: its transitions, and the local hours, days and months derived from them.
 
+use std::ops::Range;
+
 use ringtail_proto::{HourStart, UnixMillis, stored};
 
 /// The number of milliseconds in a minute.
@@ -125,6 +127,15 @@ impl Zone {
         self.day_of(UnixMillis(
             self.day_of(at).0.saturating_add(DAY_MS + DAY_MS / 2),
         ))
+    }
+
+    /// Splits a range of Unix milliseconds into its parts in each local day.
+    pub fn split_at_midnight(&self, mut range: Range<i64>) -> impl Iterator<Item = Range<i64>> {
+        std::iter::from_fn(move || {
+            let end = (!range.is_empty())
+                .then(|| self.day_end(UnixMillis(range.start)).0.min(range.end))?;
+            Some(std::mem::replace(&mut range.start, end)..end)
+        })
     }
 
     /// Returns the start of the local month that contains an instant.

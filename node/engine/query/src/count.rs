@@ -53,6 +53,16 @@ pub(crate) enum RowValue {
     Remainder,
 }
 
+impl RowValue {
+    /// Returns the text, or `None` for the remainder.
+    pub(crate) fn text(&self) -> Option<&str> {
+        match self {
+            Self::Text(text) => Some(text),
+            Self::Remainder => None,
+        }
+    }
+}
+
 impl From<Option<Text>> for RowValue {
     /// Converts a value of a scan, in which `None` is the remainder.
     fn from(value: Option<Text>) -> Self {
@@ -360,13 +370,8 @@ impl<'a> Labeler<'a> {
 
     pub(crate) fn labels(&self, values: &[RowValue]) -> Vec<String> {
         let dimensions = self.plan.values.iter().zip(values);
-        let labels = dimensions.map(|(dimension, value)| {
-            let text = match value {
-                RowValue::Remainder => None,
-                RowValue::Text(text) => Some(text.as_str()),
-            };
-            value_label(dimension, text, &self.goals)
-        });
+        let labels =
+            dimensions.map(|(dimension, value)| value_label(dimension, value.text(), &self.goals));
         labels.collect()
     }
 }

@@ -4,27 +4,27 @@
 //! finds those events. Totals and reports by time and item alone need no scan.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     ops::{ControlFlow, Range},
     sync::Arc,
 };
 
 use hashbrown::HashMap;
 use ringtail_analytics::{HOUR_MS, Sale, Zone};
-use ringtail_api_model::Metric;
-use ringtail_proto::{EventItem, HourStart, UnixMillis};
-use ringtail_scan::{Field, Filter, sale_bytes};
+
+use ringtail_proto::{HourStart, UnixMillis};
+use ringtail_scan::{Field, OrderGroups};
 
 use crate::{
-    count::{CountedRow, Labeler, RowValue, SpanResult},
+    count::{CountedRow, Labeler, SpanResult},
     count_visits::{ScanOutcome, VisitCounter},
     error::QueryError,
     groups::GroupVisitors,
     metric::Denominators,
     metric_value::MetricValue,
-    order_groups::OrderGroups,
     plan::{QueryPlan, Span},
-    sales_metric::{SalesSums, includes_refunds},
+    sales_metric::includes_refunds,
+    sales_rows::SalesRows,
 };
 
 /// Hours are read together if at most this much time lies between them.
@@ -32,16 +32,6 @@ const GAP_MS_MAX: i64 = 6 * HOUR_MS;
 /// The cost of reading one sale, relative to one filter test of a scan.
 const SALE_COST: usize = 200;
 const SALES_PER_POLL: usize = 64;
-
-/// The approximate memory of a row, and of one of its buyers.
-const ROW_BYTES: usize = 1_000;
-const BUYER_BYTES: usize = 16;
-
-/// Receives the bucket of a sale, the sale, and the groups among which its event is, if it matches.
-type EachSale<'a> = dyn FnMut(usize, &Sale, Option<&OrderGroups>) -> Result<(), QueryError> + 'a;
-
-/// The sums of each row, by its bucket and its values.
-type RowSums = HashMap<(usize, Vec<RowValue>), SalesSums>;
 
 /// The sales of one span of a plan.
 pub(crate) struct SalesCounter<'a> {
@@ -112,7 +102,7 @@ impl SalesCounter<'_> {
         let mut result = SpanResult::empty(plan, Denominators::default(), GroupVisitors::default());
         let labeler = Labeler::new(plan, visits.source);
         let currency = visits.site.currency.as_ref().map(|currency| currency.code);
-        for ((bucket, values), sums) in self.sums(&mut result)? {
+        for ((bucket, values), sums) in self.sums(&mut result)?.take() {
             let metrics = plan
                 .metrics
                 .iter()
@@ -128,134 +118,70 @@ impl SalesCounter<'_> {
     }
 
     /// Returns the sums of each row, and records their accuracy in `result`.
-    fn sums(&self, result: &mut SpanResult) -> Result<RowSums, QueryError> {
-        let (item_filter, filter) = self.plan.filters.to_filter().split_items();
-        let values = self
-            .plan
+    fn sums(&self, result: &mut SpanResult) -> Result<SalesRows<'_>, QueryError> {
+        let Self { visits, plan, span } = *self;
+        let (item_filter, filter) = plan.filters.to_filter().split_items();
+        let values = plan
             .values
             .iter()
-            .filter(|value| value.cycle.is_none());
-        let fields = values.map(|value| value.field.clone());
-        let fields: Vec<Field> = fields.filter(|field| !field.is_item_field()).collect();
+            .filter(|value| value.cycle.is_none() && !value.field.is_item_field());
+        let fields = Vec::from_iter(values.map(|value| value.field.clone()));
+        let mut rows = SalesRows::new(visits, plan, item_filter)?;
+        if plan.has_expired_sales_totals() {
+            for total in visits
+                .source
+                .expired_sales(span.range.start..span.range.end, visits.rows)?
+                .0
+            {
+                rows.add_expired(
+                    span.buckets
+                        .partition_point(|bucket| bucket.end.0 <= total.hour.0),
+                    &total,
+                )?;
+            }
+        }
+        if fields.is_empty() && filter.is_everything() {
+            self.for_each_sale(&mut |bucket, sale| rows.add(bucket, sale, Some(0), &[]))?;
+            return Ok(rows);
+        }
+
         // A sale whose event was not found belongs to the remainder, unless the query may have excluded that event.
         let is_selective = !filter.is_everything()
             || fields
                 .iter()
                 .any(|field| matches!(field, Field::Goal | Field::PropertyName));
-        let unattributed =
-            Vec::from_iter((!is_selective).then(|| vec![RowValue::Remainder; fields.len()]));
-        let is_by_item = self
-            .plan
-            .values
-            .iter()
-            .any(|value| value.field.is_item_field());
-        let needs_item = !item_filter.is_everything() || is_by_item;
-        let (currency, rows_max) = (
-            self.visits.site.currency.as_ref(),
-            self.visits.lane.limits.rows_max,
-        );
-        let mut sums = RowSums::new();
-        if self.plan.has_expired_sales_totals() {
-            let range = self.span.range.start..self.span.range.end;
-            for total in self.visits.source.expired_sales(range, self.visits.rows)?.0 {
-                let bucket = self
-                    .span
-                    .buckets
-                    .partition_point(|bucket| bucket.end.0 <= total.hour.0);
-                sums.entry((bucket, Vec::new()))
-                    .or_default()
-                    .add_expired(&total, currency);
-            }
-        }
-        let links = self
-            .plan
-            .metrics
-            .contains(&Metric::Buyers)
-            .then(|| self.visits.user_links())
+        let people = plan
+            .needs_history()
+            .then(|| visits.people(&self.origin_ranges(|_| ())?))
             .transpose()?;
-        let sums_items = self
-            .plan
-            .metrics
-            .iter()
-            .any(|it| matches!(it, Metric::ItemQuantity | Metric::ItemRevenue));
-        let (mut lacks_visits, memory) = (false, self.visits.scans.memory().reservation());
-        // Most sales belong to a known row, so they share one key instead of allocating their own.
-        let mut key = (0, Vec::new());
-        self.for_each_attributed_sale(&filter, &fields, result, &mut |bucket, sale, scanned| {
-            let summarized = self.visits.summarized_groups(sale, &filter, &fields)?;
-            lacks_visits |= summarized.is_some() && filter.tests_other_events();
-            let mut add = |key: &(usize, Vec<RowValue>),
-                           items: &mut dyn Iterator<Item = &EventItem>| {
-                let row = match sums.get_mut(key) {
-                    Some(row) => row,
-                    None => {
-                        memory.grow(ROW_BYTES)?;
-                        sums.entry(key.clone()).or_default()
-                    }
-                };
-                row.add(sale, items, currency);
-                let buyer = links.as_ref().and_then(|links| links.buyer(sale));
-                memory.grow(
-                    usize::from(buyer.is_some_and(|buyer| row.buyers.insert(buyer))) * BUYER_BYTES,
-                )
-            };
-            let mut scanned = scanned
-                .filter(|_| summarized.is_none())
-                .into_iter()
-                .flat_map(|it| it.of(sale))
-                .peekable();
-            let others = summarized
-                .as_ref()
-                .or(scanned.peek().is_none().then_some(&unattributed));
-            for group in scanned.chain(others.into_iter().flatten().map(Vec::as_slice)) {
-                if !needs_item {
-                    key.0 = bucket;
-                    key.1.clear();
-                    key.1.extend(self.row_values(group, sale, None));
-                    add(&key, &mut sale.items.iter().filter(|_| sums_items))?;
-                    continue;
-                }
-                let mut rows: BTreeMap<Vec<RowValue>, Vec<&EventItem>> = BTreeMap::new();
-                for item in sale
-                    .items
+        let source = visits.scan_source();
+        let mut groups = OrderGroups::new(&source, people, &filter, &fields, span.range.millis());
+        self.for_each_sale(&mut |bucket, sale| {
+            if let Some(summarized) = visits.summarized_groups(sale, &filter, &fields)? {
+                result.lacks_visits |= filter.tests_other_events();
+                return summarized
                     .iter()
-                    .filter(|item| item_filter.matches_item(&|field| field.of(item)))
+                    .try_for_each(|values| rows.add(bucket, sale, None, values));
+            }
+            let mut is_found = false;
+            if let Some(origin) = sale.origin {
+                for (group, values) in groups
+                    .of(origin)
+                    .map_err(|error| visits.scan_error(error))?
                 {
-                    rows.entry(self.row_values(group, sale, Some(item)).collect())
-                        .or_default()
-                        .push(item);
-                }
-                for (values, items) in rows {
-                    add(&(bucket, values), &mut items.into_iter())?;
+                    rows.add(bucket, sale, Some(group), values)?;
+                    is_found = true;
                 }
             }
-            if sums.len() > rows_max {
-                Err(QueryError::TooManyRows(rows_max))
-            } else {
+            if is_found || is_selective {
                 Ok(())
+            } else {
+                rows.add(bucket, sale, None, &vec![None; fields.len()])
             }
         })?;
-        result.lacks_visits = lacks_visits;
-        Ok(sums)
-    }
-
-    /// Returns the values of all dimensions, given those that come from the order's event. Like its time bucket, the
-    /// weekday and hour of a refund are its own and not those of its order.
-    fn row_values(
-        &self,
-        of_event: &[RowValue],
-        sale: &Sale,
-        item: Option<&EventItem>,
-    ) -> impl Iterator<Item = RowValue> {
-        let (zone, mut of_event) = (self.visits.source.zone(), of_event.iter().cloned());
-        self.plan
-            .values
-            .iter()
-            .filter_map(move |value| match (value.cycle, &value.field) {
-                (Some(cycle), _) => Some(RowValue::Text(cycle.value(zone, sale.time))),
-                (None, Field::Item(field)) => Some(RowValue::Text(field.of(item?).into())),
-                (None, _) => of_event.next(),
-            })
+        (result.overflow_events, result.lacks_values) =
+            (groups.unlisted_events, groups.lacks_values);
+        Ok(rows)
     }
 
     /// Calls `each` with the bucket of every order, and of every refund if a metric needs refunds.
@@ -297,54 +223,6 @@ impl SalesCounter<'_> {
             })
             .map_err(|error| visits.scan_error(error))?;
         outcome
-    }
-
-    /// Like [`Self::for_each_sale`], with the values that the event of each order has in some fields.
-    fn for_each_attributed_sale(
-        &self,
-        filter: &Filter,
-        fields: &[Field],
-        result: &mut SpanResult,
-        each: &mut EachSale<'_>,
-    ) -> Result<(), QueryError> {
-        if fields.is_empty() && filter.is_everything() {
-            return self.for_each_sale(&mut |bucket, sale| each(bucket, sale, None));
-        }
-
-        let (span, zone) = (
-            self.span.range.start..self.span.range.end,
-            self.visits.source.zone(),
-        );
-        let mut find = |ranges: &[Range<UnixMillis>]| {
-            let groups = OrderGroups::find(self.visits, filter, fields, ranges)?;
-            // An hour at the edge of the span can be read twice.
-            result.overflow_events = result.overflow_events.max(groups.unlisted_events);
-            result.lacks_values |= groups.lacks_values;
-            Ok::<_, QueryError>(groups)
-        };
-        // Few sales have their event outside the span. Most of them refund earlier orders.
-        let (mut in_span, mut outside, memory) =
-            (None, Vec::new(), self.visits.scans.memory().reservation());
-        self.for_each_sale(&mut |bucket, sale| match sale.origin {
-            None => each(bucket, sale, None),
-            Some(origin) if span.contains(&origin.time) => {
-                if in_span.is_none() {
-                    in_span = Some(find(std::slice::from_ref(&span))?);
-                }
-                each(bucket, sale, in_span.as_ref())
-            }
-            Some(origin) => {
-                outside.push((zone.hour_of(origin.time), bucket, sale.clone()));
-                Ok(memory.grow(sale_bytes(sale))?)
-            }
-        })?;
-        let groups = find(&hour_ranges(
-            zone,
-            outside.iter().map(|(hour, ..)| *hour).collect(),
-        ))?;
-        outside
-            .iter()
-            .try_for_each(|(_, bucket, sale)| each(*bucket, sale, Some(&groups)))
     }
 
     /// Returns ranges that contain the events of the span's orders, including earlier orders that it refunds. Also calls

@@ -320,22 +320,6 @@ impl Scanner<'_> {
         )
     }
 
-    /// Like [`Self::group`], for the events that represent orders. Each row lists the marks of its orders.
-    pub(crate) fn group_orders(
-        &self,
-        filter: &Filter,
-        by: &[Field],
-        range: Range<UnixMillis>,
-    ) -> Result<ScanResult, QueryError> {
-        let filter = Filter::All(vec![Filter::orders(), filter.clone()]);
-        self.run(
-            &self
-                .counter
-                .scan_query(filter, by, vec![range], vec![Measure::OrderMarks]),
-            &[],
-        )
-    }
-
     pub(crate) fn run(
         &self,
         query: &ScanQuery,
@@ -376,8 +360,7 @@ impl Scanner<'_> {
         else {
             return None;
         };
-        let needs_history = query.group_by.iter().any(Field::is_history_field)
-            || query.filter.uses_field(Field::is_history_field);
+        let needs_history = query.uses_field(Field::is_history_field);
         let version = source.version(
             if needs_history {
                 UnixMillis(i64::MIN)

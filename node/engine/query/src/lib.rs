@@ -32,7 +32,7 @@ mod metric;
 mod metric_value;
 mod order;
 mod order_attributes;
-mod order_groups;
+
 mod paired_buckets;
 mod period;
 mod plan;
@@ -43,6 +43,7 @@ mod reports;
 mod request;
 mod result_cache;
 mod sales_metric;
+mod sales_rows;
 mod segments;
 mod shift;
 mod source;

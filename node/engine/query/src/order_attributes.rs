@@ -11,7 +11,6 @@ use ringtail_scan::{Field, Filter, HistoryField, People};
 
 use crate::{
     QueryError, ReplicaView,
-    count::RowValue,
     count_sales::hour_ranges,
     count_visits::{Scanner, VisitCounter},
 };
@@ -105,10 +104,8 @@ impl VisitCounter<'_> {
         sale: &Sale,
         filter: &Filter,
         fields: &[Field],
-    ) -> Result<Option<Vec<Vec<RowValue>>>, QueryError> {
-        if fields.is_empty() && filter.is_everything()
-            || !has_expired_origin(sale, self.source.expired_before().0)
-        {
+    ) -> Result<Option<Vec<Vec<Option<Text>>>>, QueryError> {
+        if !has_expired_origin(sale, self.source.expired_before().0) {
             return Ok(None);
         }
         let summary = self.source.order_summary(&sale.order_id, self.rows)?;
@@ -124,7 +121,7 @@ impl VisitCounter<'_> {
         let mut groups = Vec::from_iter(is_match.then(Vec::new));
         for field in fields {
             let extended = values_of(&order, field).into_iter().flat_map(|value| {
-                let value = [RowValue::from(value.map(Text::from))];
+                let value = [value.map(Text::from)];
                 groups
                     .iter()
                     .map(move |group| [group.as_slice(), &value].concat())

@@ -10,8 +10,8 @@ use crate::metric_value::{MetricValue, MoneyValue};
 #[derive(Default)]
 pub(crate) struct SalesSums {
     orders: u64,
-    /// The keys of the people with an order, if the query counts them.
-    pub(crate) buyers: IdSet<u64>,
+    /// The key of the buyer of each order, if the query counts them.
+    pub(crate) buyers: Vec<u64>,
     gross: Amounts,
     refunds: Amounts,
     net: Amounts,
@@ -86,7 +86,11 @@ impl SalesSums {
     pub(crate) fn value(&self, metric: Metric, reporting: Option<CurrencyCode>) -> MetricValue {
         let amounts = match metric {
             Metric::Orders => return MetricValue::Integer(self.orders),
-            Metric::Buyers => return MetricValue::Integer(self.buyers.len() as u64),
+            Metric::Buyers => {
+                return MetricValue::Integer(
+                    IdSet::from_iter(self.buyers.iter().copied()).len() as u64
+                );
+            }
             Metric::ItemQuantity => return MetricValue::Integer(self.item_quantity),
             Metric::AverageOrderValue | Metric::GrossRevenue => &self.gross,
             Metric::Refunds => &self.refunds,

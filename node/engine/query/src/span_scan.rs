@@ -100,12 +100,10 @@ impl SpanScan<'_> {
         }
         let range = self.span.range.start..self.span.range.end;
         let filter = filter();
-        if let Some(cells) = self.sums.filter(|_| filter.is_everything()) {
-            return Ok(VisitorCount::from_cell(
-                &cells.total(range.start, range.end)?,
-                None,
-                false,
-            ));
+        if let Some(cells) = self.sums.filter(|_| filter.is_everything())
+            && let Ok(total) = cells.total(range.start, range.end)
+        {
+            return Ok(VisitorCount::from_cell(&total, None, false));
         }
         let scan_result = self.scanner.group(filter, &[], range)?;
         let total = scan_result.rows.first().map_or(0, |row| row.visitors);

@@ -12,7 +12,7 @@ mod changes;
 mod conversions;
 mod experiment;
 mod funnel;
-mod indexed_visits;
+
 mod journeys;
 mod labels;
 mod matcher;
@@ -30,7 +30,7 @@ pub use changes::{Cause, ChangeExplanation, ChangeHistory, ChangeQuery, PeriodFi
 pub use conversions::RevenueTotals;
 pub use experiment::{ExperimentCounts, ExperimentQuery, VariantCounts};
 pub use funnel::{FUNNEL_STEPS_MAX, FunnelCell, FunnelCounts, FunnelQuery, StepCounts};
-pub(crate) use indexed_visits::read_indexed_visits;
+
 pub use journeys::{JourneyCounts, JourneyQuery, NodeCounts};
 pub use labels::{Grouping, VisitStep};
 pub use metric::{Contribution, MetricPeriod, MetricShape, VisitMetric};

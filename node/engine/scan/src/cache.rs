@@ -41,8 +41,14 @@ struct DerivedValues {
 /// Identifies derived data of one site. Ranges are those of stored hours.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum DerivedKey {
-    /// The start of a UTC day, and the checksum of its rows.
-    Sales(i64, u64),
+    /// The start of a UTC day, and the version of its sales.
+    Sales(i64, LogIndex),
+    /// The end of the finished days of a scan, their version, and the key of the scan.
+    FinishedDays(i64, RangeVersion, u128),
+    /// A part of a day, its version, and the key of a query.
+    OrderGroups(Range<i64>, RangeVersion, u128),
+    /// The checksum of a joined block, the version of the visits up to its end, and that of the links.
+    VisitNumbers(u64, RangeVersion, LogIndex),
     /// The checksum of a joined block, and the key of a filter.
     Selection(u64, u128),
     Excerpt(Excerpt, Range<i64>, LogIndex),
@@ -97,10 +103,14 @@ fn weighted_cache<K: Eq + std::hash::Hash, V: ?Sized>(bytes_max: usize) -> Weigh
 impl DerivedValues {
     const fn of(&self, key: &DerivedKey) -> &DerivedCache {
         match key {
-            DerivedKey::Sales(..) | DerivedKey::Selection(..) | DerivedKey::Excerpt(..) => {
-                &self.of_days
+            DerivedKey::Sales(..)
+            | DerivedKey::FinishedDays(..)
+            | DerivedKey::OrderGroups(..)
+            | DerivedKey::Selection(..)
+            | DerivedKey::Excerpt(..) => &self.of_days,
+            DerivedKey::VisitIndex(..) | DerivedKey::VisitNumbers(..) | DerivedKey::AllLinks(_) => {
+                &self.of_history
             }
-            DerivedKey::VisitIndex(..) | DerivedKey::AllLinks(_) => &self.of_history,
         }
     }
 

@@ -3,7 +3,7 @@
 //! A scan lists each id with the number of its set, in bins that are small enough to be counted within the CPU cache. If the
 //! lists outgrow their memory, the scan drops some bins, and counts them in a further pass.
 
-use std::{hash::BuildHasher as _, mem::take, ops::Range};
+use std::{hash::BuildHasher as _, mem::take, ops::Range, sync::Arc};
 
 use hashbrown::{HashTable, hash_table::Entry};
 use ringtail_analytics::block::IdHash;
@@ -73,7 +73,7 @@ impl DistinctIds {
 
     /// Moves the latest ids to their bins.
     #[inline(never)]
-    pub(crate) fn flush(&mut self) {
+    fn flush(&mut self) {
         if self.pending.is_empty() {
             return;
         }
@@ -105,6 +105,12 @@ impl DistinctIds {
         }
     }
 
+    /// Prepares the list for [`Self::count`], and frees its buffer.
+    pub(crate) fn finish(&mut self) {
+        self.flush();
+        self.pending = Vec::new();
+    }
+
     /// Removes the repeats.
     pub(crate) fn compact(&mut self) {
         self.flush();
@@ -130,10 +136,10 @@ impl DistinctIds {
         self.bytes + size_of_val(self.pending.as_slice())
     }
 
-    /// Counts the distinct ids of some bins for each of `sets` sets. Each list must be flushed, and comes with the new number of
+    /// Counts the distinct ids of some bins for each of `sets` sets. Each list must be finished, and comes with the new number of
     /// each of its sets. It omits sets whose new number is `None`.
     pub(crate) fn count(
-        lists: &[(Self, Vec<Option<u32>>)],
+        lists: &[(Arc<Self>, Vec<Option<u32>>)],
         bins: impl Iterator<Item = usize>,
         sets: usize,
     ) -> Vec<u64> {

@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_analytics::block::{Excerpt, ExcerptWriter, VisitBlock};
+use ringtail_analytics::block::{Excerpt, ExcerptWriter, JoinedHours, VisitBlock};
 use ringtail_proto::{HourStart, Reservation, UnixMillis};
 
 use crate::{
@@ -23,10 +23,7 @@ pub(crate) struct DerivedBlocks {
 }
 
 impl DerivedBlocks {
-    pub(crate) fn new(
-        source: &ScanSource<'_>,
-        blocks: Vec<Arc<VisitBlock>>,
-    ) -> Result<Self, ScanError> {
+    fn new(source: &ScanSource<'_>, blocks: Vec<Arc<VisitBlock>>) -> Result<Self, ScanError> {
         let memory = source.reserve(
             ENTRY_BYTES + blocks.len() * size_of::<VisitBlock>() + memory_bytes(&blocks),
         )?;
@@ -56,9 +53,15 @@ impl ScanSource<'_> {
             DerivedKey::Excerpt(excerpt, day.0..end.0, self.view.last_rewrite_before(end)),
             || {
                 let mut blocks = Vec::new();
-                _ = self.for_each_part(excerpt, None, day.0..end.0, |part| {
+                let load = |joined: &JoinedHours| match joined.row(excerpt) {
+                    Some(_) => Ok(self
+                        .joined_block(joined, excerpt, None)?
+                        .map(|block| vec![block])),
+                    None => Ok(Some(Vec::new())),
+                };
+                _ = self.for_each_part(day.0..end.0, load, |part| {
                     match part {
-                        StoredPart::Joined(block) => blocks.push(block),
+                        StoredPart::Joined(found) => blocks.extend(found),
                         StoredPart::Hours(hours) => {
                             self.write_excerpt(excerpt, hours, &mut blocks)?
                         }

@@ -2,7 +2,7 @@
 
 use ringtail_analytics::{
     Dimension, ItemField, ValueId,
-    block::{BlockSegment, EventColumn},
+    block::{BlockSegment, Description, EventColumn},
 };
 use ringtail_proto::Text;
 
@@ -143,12 +143,14 @@ impl Field {
         matches!(self, Self::Item(_))
     }
 
-    /// Returns whether the field is one that a joined day omits.
-    pub(crate) const fn is_description(&self) -> bool {
-        matches!(
-            self,
-            Self::Title | Self::SearchTerm | Self::Item(_) | Self::WholeItem
-        )
+    /// Returns the description that has the field's values.
+    pub(crate) const fn description(&self) -> Option<Description> {
+        match self {
+            Self::Title => Some(Description::Title),
+            Self::SearchTerm => Some(Description::SearchTerm),
+            Self::Item(_) | Self::WholeItem => Some(Description::Items),
+            _ => None,
+        }
     }
 
     /// Returns whether the field depends on earlier visits.

@@ -10,7 +10,7 @@ use crate::Field;
 impl Field {
     /// Returns whether a block lacks some values of this field. The block must be decompressed for the field.
     pub(crate) fn is_folded_in(&self, block: &VisitBlock) -> bool {
-        if block.joined_checksum().is_some() {
+        if block.is_joined() {
             return false;
         }
         let ids = |column| {

@@ -4,11 +4,12 @@ use std::ops::Range;
 
 use ringtail_analytics::{
     Cell, Dimension, Goal, HOUR_MS, StateError,
-    block::{ColumnSet, EventColumn},
+    block::{ColumnSet, Description, EventColumn},
 };
 use ringtail_proto::{HourStart, OutOfMemory, Reservation, Text, UnixMillis};
+use xxhash_rust::xxh3::xxh3_128;
 
-use crate::{field::Field, filter::Filter, measures::VitalSamples};
+use crate::{field::Field, filter::Filter, measures::VitalSamples, windows::BlockForm};
 
 /// A query over a site's visits.
 #[derive(Clone, Debug)]
@@ -114,18 +115,64 @@ impl ScanQuery {
             field.is_entry_or_exit_field()
                 || self.has_measure(Measure::WholeVisits) && field.is_page_field()
         };
-        self.group_by.iter().any(is_needed) || self.filter.uses_field(is_needed)
+        self.uses_field(is_needed)
     }
 
-    /// Returns whether the query reads titles, search terms, items or Web Vitals.
-    pub(crate) fn needs_descriptions(&self) -> bool {
+    /// Returns whether the filter or the groups use a field that satisfies `predicate`.
+    pub fn uses_field(&self, predicate: impl Fn(&Field) -> bool) -> bool {
+        self.group_by.iter().any(&predicate) || self.filter.uses_field(predicate)
+    }
+
+    /// Returns one of the descriptions that the query reads.
+    pub(crate) fn description(&self) -> Option<Description> {
+        let mut found = self.group_by.iter().find_map(Field::description);
+        self.filter
+            .for_each_field(&mut |field| found = found.or(field.description()));
         self.has_measure(Measure::WebVitals)
-            || self.group_by.iter().any(Field::is_description)
-            || self.filter.uses_field(Field::is_description)
+            .then_some(Description::WebVitals)
+            .or(found)
+    }
+
+    /// Returns the fastest form of blocks that has all values of the query.
+    pub(crate) fn block_form(&self) -> BlockForm {
+        let needs_other_details = |only| {
+            let reads_details = |field: &Field| {
+                field.column() == Some(EventColumn::Details)
+                    || matches!(field, Field::Goal | Field::PropertyName)
+            };
+            self.uses_field(|field| reads_details(field) && field.description() != Some(only))
+                || [
+                    Measure::Revenue,
+                    Measure::OrderMarks,
+                    Measure::EngagedVisits,
+                ]
+                .into_iter()
+                .any(|it| self.has_measure(it))
+        };
+        match self.description() {
+            _ if self.needs_only_sales() => BlockForm::Sales,
+            None => BlockForm::Joined,
+            Some(description) if needs_other_details(description) => BlockForm::Hours,
+            Some(description) => BlockForm::Described(description),
+        }
+    }
+
+    /// Returns a hash of everything but the buckets, if the filter has a [key](Filter::key).
+    pub(crate) fn key(&self) -> Option<u128> {
+        let Self {
+            filter,
+            group_by,
+            goals,
+            measures,
+            buckets: _,
+        } = self;
+        Some(xxh3_128(
+            format!("{} {group_by:?} {goals:?} {measures:?}", filter.key()?).as_bytes(),
+        ))
     }
 
     /// Returns whether the events with revenue or an order, and the attributes of their visits, decide the result.
-    pub(crate) fn needs_only_sales(&self) -> bool {
+    fn needs_only_sales(&self) -> bool {
         self.filter.result_without_sale(&self.goals) == Some(false)
             && !self.filter.tests_other_events()
             && !self.needs_entry_or_exit_pages()

@@ -59,7 +59,7 @@ pub(crate) struct EventRef {
 }
 
 impl ValueRef {
-    const NONE: Self = Self {
+    pub(crate) const NONE: Self = Self {
         block: 0,
         id: NO_VALUE,
     };

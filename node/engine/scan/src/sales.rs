@@ -1,7 +1,10 @@
 //! Reads orders and refunds through a cache of their days. Most requests of a view read the same sales, and decoding them takes
 //! far longer than summing them.
 
-use std::ops::{ControlFlow, Range};
+use std::{
+    ops::{ControlFlow, Range},
+    sync::Arc,
+};
 
 use ringtail_analytics::{DAY_MS, Sale};
 use ringtail_proto::{Reservation, UnixMillis};
@@ -15,6 +18,9 @@ use crate::{
 const DAYS_PER_BUDGET_MIN: usize = 16;
 /// The approximate memory that the allocator adds to the strings of a sale or an item.
 const ALLOCATION_BYTES: usize = 32;
+
+/// The number of days that are decoded in parallel.
+const DAYS_PER_BATCH: i64 = 4;
 
 /// The sales of one UTC day.
 struct DaySales {
@@ -31,7 +37,7 @@ impl Derived for DaySales {
 
 /// Returns the approximate memory of a sale.
 #[must_use]
-pub fn sale_bytes(sale: &Sale) -> usize {
+fn sale_bytes(sale: &Sale) -> usize {
     let items = sale.items.iter().map(|it| {
         size_of_val(it)
             + ALLOCATION_BYTES
@@ -57,46 +63,73 @@ impl ScanSource<'_> {
         period: Range<UnixMillis>,
         each: &mut dyn FnMut(&Sale) -> ControlFlow<()>,
     ) -> Result<(), ScanError> {
-        let (last, mut flow) = (
+        let (mut start, last, mut has_sales) = (
+            period.start,
             UnixMillis(period.end.0.saturating_sub(1)),
-            ControlFlow::Continue(()),
+            false,
         );
-        for (start_ms, checksum) in self.view.sales_days((period.start, last), self.rows)? {
+        while start <= last {
             self.check()?;
-            let (start, end) = (
-                UnixMillis(start_ms),
-                UnixMillis(start_ms.saturating_add(DAY_MS)),
+            if !has_sales {
+                let Some(hour) = self.view.first_sales_hour((start, last), self.rows)? else {
+                    break;
+                };
+                start = start.max(UnixMillis(hour.0));
+            }
+            let day_ms = start.0 - start.0.rem_euclid(DAY_MS);
+            let (part, mut flow) = (
+                start..UnixMillis(day_ms.saturating_add(DAY_MS)).min(period.end),
+                ControlFlow::Continue(()),
             );
-            let load = |checksum| {
-                self.cached(DerivedKey::Sales(start_ms, checksum), || {
-                    self.load_sales((start, end))
-                })
+            (start, has_sales) = (part.end, false);
+            let mut visit = |sale: &Sale| {
+                (has_sales, flow) = (true, each(sale));
+                flow
             };
-            let day = match checksum.map(load).transpose() {
-                Err(ScanError::TooManyEvents) => None,
-                day => day?,
-            };
-            match day.as_ref().and_then(|day| day.sales.as_ref()) {
+            match self
+                .day_sales(day_ms, period.end)?
+                .as_ref()
+                .and_then(|day| day.sales.as_ref())
+            {
                 Some(sales) => {
-                    flow = sales
+                    _ = sales
                         .iter()
-                        .filter(|it| period.contains(&it.time))
-                        .try_for_each(&mut *each)
+                        .filter(|it| part.contains(&it.time))
+                        .try_for_each(visit)
                 }
-                None => self.view.for_each_sale(
-                    (start.max(period.start), end.min(period.end)),
-                    self.rows,
-                    &mut |sale| {
-                        flow = each(sale);
-                        flow
-                    },
-                )?,
+                None => self
+                    .view
+                    .for_each_sale((part.start, part.end), self.rows, &mut visit)?,
             }
             if flow.is_break() {
                 break;
             }
         }
         Ok(())
+    }
+
+    /// Returns the cached sales of a UTC day, unless it is unfinished or the memory is short. It also caches the next days before `end`.
+    fn day_sales(&self, day_ms: i64, end: UnixMillis) -> Result<Option<Arc<DaySales>>, ScanError> {
+        let times = |day_ms: i64| {
+            (
+                UnixMillis(day_ms),
+                UnixMillis(day_ms.saturating_add(DAY_MS)),
+            )
+        };
+        let key = |day_ms| DerivedKey::Sales(day_ms, self.view.sales_version(times(day_ms).1));
+        if let Some(day) = self.get_cached(key(day_ms)) {
+            return Ok(Some(day));
+        }
+        let days = (0..DAYS_PER_BATCH).map(|number| day_ms.saturating_add(number * DAY_MS));
+        let days = Vec::from_iter(
+            days.filter(|it| *it < end.0 && times(*it).1 <= self.view.leader_time()),
+        );
+        match self.map(&days, |it| {
+            self.cached(key(*it), || self.load_sales(times(*it)))
+        }) {
+            Err(ScanError::TooManyEvents) => Ok(None),
+            days => Ok(days?.into_iter().next()),
+        }
     }
 
     fn load_sales(&self, day: (UnixMillis, UnixMillis)) -> Result<DaySales, ScanError> {

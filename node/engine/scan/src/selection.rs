@@ -1,39 +1,56 @@
 //! Selections: the visits of a joined block that can match a filter on visit attributes.
 //!
-//! The figures, the chart and most panels of a view have the same filter and need no column of events. The first of their scans
-//! caches its selections, so that the others do not decompress the visits that the filter excludes.
+//! The requests of a view have the same filter. The first of their scans caches its selections, so that the others do not decompress
+//! the visits that the filter excludes. Those that need no column of events do not read the block at all.
 
-use std::{ops::Range, sync::Arc};
+use std::sync::Arc;
 
-use ringtail_analytics::block::{IdSet, VisitBlock};
+use ringtail_analytics::block::{Excerpt, IdSet, JoinedHours, VisitBlock};
+use ringtail_proto::Reservation;
 
 use crate::{
-    Field, ScanQuery, ScanSource, cache::DerivedKey, evaluator::SegmentMatch,
-    excerpts::DerivedBlocks,
+    Field, ScanError, ScanQuery, ScanSource,
+    cache::{Derived, DerivedKey, ENTRY_BYTES},
+    evaluator::SegmentMatch,
 };
 
 /// A selection is worth its memory only if its block has at least this many times its visits.
 const REDUCTION_MIN: usize = 5;
 
+struct Selection {
+    block: Arc<VisitBlock>,
+    /// The position of each segment's first event in the whole block.
+    first_events: Vec<u32>,
+    memory: Reservation,
+}
+
+impl Derived for Selection {
+    fn reserved_bytes(&self) -> usize {
+        self.memory.bytes()
+    }
+}
+
 /// The selections of one scan.
 pub(crate) struct Selections<'a> {
     source: &'a ScanSource<'a>,
     query: &'a ScanQuery,
+    /// The key of the conditions on visits.
     filter: u128,
+    /// Whether the scan's prefilter depends on those alone.
+    can_select: bool,
 }
 
 impl<'a> Selections<'a> {
-    /// Returns `None` if the scan is short, has no filter, or depends on single events.
+    /// Returns `None` if the scan is short, or has no condition on visits.
     pub(crate) fn new(source: &'a ScanSource<'a>, query: &'a ScanQuery) -> Option<Self> {
-        let filter = &query.filter;
-        let is_useful = source.limits.read_bytes_max.is_none()
-            && !filter.is_everything()
-            && !filter.needs_events()
-            && !query.group_by.iter().any(Field::is_event_field);
+        let (of_visits, of_events) = query.filter.split();
+        let is_useful = source.limits.read_bytes_max.is_none() && !of_visits.is_everything();
         Some(Self {
             source,
             query,
-            filter: is_useful.then(|| filter.key())??,
+            filter: is_useful.then(|| of_visits.key())??,
+            can_select: of_events.is_everything()
+                && !query.group_by.iter().any(Field::is_event_field),
         })
     }
 
@@ -41,17 +58,24 @@ impl<'a> Selections<'a> {
         DerivedKey::Selection(checksum, self.filter)
     }
 
-    /// Returns the selection of the block with some hours and a checksum, if it is cached and suffices for the query.
-    pub(crate) fn get(&self, hours: &Range<i64>, checksum: u64) -> Option<Arc<VisitBlock>> {
-        let cached = self
-            .source
-            .cache
-            .get::<DerivedBlocks>(&(self.source.site(), self.key(checksum)))?;
-        cached
-            .blocks
-            .first()
-            .filter(|_| self.query.columns(hours, true).is_empty())
-            .cloned()
+    /// Returns the visits of joined hours: the selected ones if those are cached, and otherwise all that `load` returns.
+    pub(crate) fn read(
+        &self,
+        joined: &JoinedHours,
+        load: impl FnOnce() -> Result<Option<Arc<VisitBlock>>, ScanError>,
+    ) -> Result<Option<Arc<VisitBlock>>, ScanError> {
+        let key = joined
+            .row(Excerpt::Visits)
+            .map(|(_, checksum)| self.key(checksum));
+        match key.and_then(|key| self.source.get_cached::<Selection>(key)) {
+            None => load(),
+            Some(it) if self.can_select && self.query.columns(&joined.range, true).is_empty() => {
+                Ok(Some(Arc::clone(&it.block)))
+            }
+            Some(it) => Ok(load()?
+                .and_then(|block| block.narrowed(&it.block, &it.first_events))
+                .map(Arc::new)),
+        }
     }
 
     /// Caches the selection of a block, given the prefilter's result for each of its segments.
@@ -59,7 +83,7 @@ impl<'a> Selections<'a> {
         let selected = passes.iter().filter(|it| **it != SegmentMatch::No).count();
         let Some(checksum) = block
             .joined_checksum()
-            .filter(|_| selected <= passes.len() / REDUCTION_MIN)
+            .filter(|_| self.can_select && selected <= passes.len() / REDUCTION_MIN)
         else {
             return;
         };
@@ -78,8 +102,19 @@ impl<'a> Selections<'a> {
                             || it.run.1 >= span.end
                             || visitors.contains(&it.visitor))
             });
-            let selection = block.select(&Vec::from_iter(numbers.map(|(number, _)| number)));
-            DerivedBlocks::new(self.source, Vec::from_iter(selection.map(Arc::new)))
+            let (numbers, first_events): (Vec<_>, Vec<_>) = numbers
+                .map(|(number, (it, _))| (number, it.events.0))
+                .unzip();
+            let block = Arc::new(block.select(&numbers).ok_or(ScanError::TooManyEvents)?);
+            let bytes = ENTRY_BYTES
+                + size_of::<VisitBlock>()
+                + block.memory_bytes()
+                + size_of_val(first_events.as_slice());
+            Ok(Selection {
+                block,
+                first_events,
+                memory: self.source.reserve(bytes)?,
+            })
         });
     }
 }

@@ -9,28 +9,24 @@ use std::{
 };
 
 use ringtail_analytics::{
-    HOUR_MS, NO_VALUE, RowError, StateError,
-    block::{BlockSegment, Excerpt, IdMap, VISIT_HOURS_MAX, VisitBlock},
+    HOUR_MS, RowError, StateError,
+    block::{BlockSegment, Excerpt, HotBlocks, VisitBlock},
 };
 use ringtail_proto::{HourStart, Reservation, SiteRow, UnixMillis};
-use smallvec::SmallVec;
 
 use crate::{
     People, RevenueConverter, ScanError, ScanSource,
     cache::Derived,
     excerpts::DerivedBlocks,
-    history::VisitNumbers,
     refs::ValueRef,
     source::memory_bytes,
-    whole_visits::SegmentRef,
+    whole_visits::{SegmentRef, VISIT_MS_MAX},
     windows::{BlockForm, WindowPlan, overlaps, run_span},
 };
 
-const VISIT_MS_MAX: i64 = VISIT_HOURS_MAX * HOUR_MS;
-
 /// All visits with an event in a window, including their segments outside it.
 pub(crate) struct SiteVisits {
-    /// The hours in memory, then the stored hours, then the excerpts, and last the dictionary of the histories.
+    /// The hours in memory, then the stored hours, then the excerpts, and last the dictionaries of the histories.
     pub(crate) blocks: Vec<Arc<VisitBlock>>,
     /// The indexes of the stored hours.
     stored: Range<usize>,
@@ -41,10 +37,10 @@ pub(crate) struct SiteVisits {
     pub(crate) people: Option<Arc<People>>,
     /// If this is set, scans sum revenue in the reporting currency.
     pub(crate) converter: Option<Arc<RevenueConverter>>,
-    /// By visitor id, the time spans of the in-memory runs that extend into stored hours. The stored rows of these runs
-    /// are out of date.
-    spans_in_memory: IdMap<u64, SmallVec<[(i64, i64); 1]>>,
-    pub(crate) histories: VisitNumbers,
+    /// Its blocks have moved to `blocks`.
+    hot: HotBlocks,
+    /// For each block, the history of each segment.
+    pub(crate) histories: Vec<Vec<ValueRef>>,
     /// Whether the first source of some person was folded into the remainder.
     pub(crate) lacks_first_sources: bool,
     /// The excerpts by day. They hold their own reservations.
@@ -63,8 +59,8 @@ impl SiteVisits {
             range: 0..0,
             people: None,
             converter: None,
-            spans_in_memory: IdMap::default(),
-            histories: VisitNumbers::default(),
+            hot: HotBlocks::default(),
+            histories: Vec::new(),
             lacks_first_sources: false,
             excerpts: Vec::new(),
             _memory: source.cache.memory.reservation(),
@@ -78,10 +74,10 @@ impl SiteVisits {
         converter: Option<&Arc<RevenueConverter>>,
     ) -> Result<Self, ScanError> {
         source.check()?;
-        let hot = source
+        let mut hot = source
             .view
             .hot_blocks(UnixMillis(plan.range.start), UnixMillis(plan.range.end));
-        let mut blocks = Vec::from_iter(hot.blocks.into_iter().map(Arc::new));
+        let mut blocks = Vec::from_iter(hot.blocks.drain(..).map(Arc::new));
         source.count_read(memory_bytes(&blocks))?;
         let first_stored = blocks.len();
         blocks.extend(plan.blocks);
@@ -94,7 +90,7 @@ impl SiteVisits {
             range: plan.range,
             people: people.cloned(),
             converter: converter.cloned(),
-            spans_in_memory: hot.spans_reaching_store,
+            hot,
             ..Self::empty(source)
         };
         let excerpt = if plan.form == BlockForm::Sales {
@@ -153,10 +149,8 @@ impl SiteVisits {
             return Ok(());
         }
         let zone = source.view.zone();
-        let first_day = zone.day_of(UnixMillis(zone.hour_of(UnixMillis(first_ms)).0));
-        let days =
-            std::iter::successors(Some(first_day), |day| Some(zone.day_end(UnixMillis(day.0))));
-        for day in days.take_while(|day| day.0 <= last_ms) {
+        for part in zone.split_at_midnight(zone.hour_of(UnixMillis(first_ms)).0..last_ms + 1) {
+            let day = zone.day_of(UnixMillis(part.start));
             if self.excerpts.iter().all(|(known, _)| *known != day) {
                 let found = source.excerpt(excerpt, day)?;
                 source.count_read(found.reserved_bytes())?;
@@ -190,15 +184,7 @@ impl SiteVisits {
         overlaps(segment.run, &self.range)
             && (block < self.stored.start
                 || self.near.contains(&segment.hour.0) == (block < self.stored.end)
-                    && !self.is_in_memory(segment))
-    }
-
-    /// Returns whether a newer version of a stored segment's run is in memory. That run has every id of its stored segments.
-    #[inline]
-    fn is_in_memory(&self, segment: &BlockSegment) -> bool {
-        let (first, last) = segment.run;
-        let spans = self.spans_in_memory.get(&segment.visitor);
-        spans.is_some_and(|spans| spans.iter().any(|span| span.0 <= first && last <= span.1))
+                    && !self.hot.supersedes(segment.visitor, segment.run))
     }
 
     /// Returns whether a visit belongs to this window, which is the one in which it enters the period.
@@ -222,15 +208,11 @@ impl SiteVisits {
     /// Returns the history of the visit with this segment.
     #[inline]
     pub(crate) fn history(&self, segment: &SegmentRef<'_>) -> ValueRef {
-        ValueRef {
-            block: self.blocks.len() as u32 - 1,
-            id: self
-                .histories
-                .get(segment.block_index as usize)
-                .and_then(|ids| ids.get(segment.number as usize))
-                .copied()
-                .unwrap_or(NO_VALUE),
-        }
+        let of_block = self.histories.get(segment.block_index as usize);
+        of_block
+            .and_then(|it| it.get(segment.number as usize))
+            .copied()
+            .unwrap_or(ValueRef::NONE)
     }
 }
 

@@ -56,13 +56,16 @@ impl ScanSource<'_> {
     /// # Errors
     /// Fails if they exceed a limit, a row cannot be read, or the query is cancelled.
     pub fn user_links(&self) -> Result<Arc<UserLinks>, ScanError> {
+        self.check()?;
         let load = |version| {
             let all = self.cached(DerivedKey::AllLinks(version), || {
                 let memory = self
                     .cache
                     .memory
                     .child(self.limits.read_bytes_max.unwrap_or(usize::MAX));
-                AllLinks::load(self.view, self.rows, &memory, self.is_cancelled)
+                // Millions of links can take longer than a request may. If a timeout stopped this, no later query would have them either.
+                let is_cancelled = || (self.is_cancelled)() && self.limits.read_bytes_max.is_some();
+                AllLinks::load(self.view, self.rows, &memory, &is_cancelled)
             })?;
             UserLinks::update(all, self.view, self.rows)
         };
@@ -129,6 +132,49 @@ impl ScanSource<'_> {
             .collect()
     }
 
+    /// Maps the items in parallel. Returns the results in order, or an error after stopping early.
+    pub(crate) fn map<I: Sync, T: Send>(
+        &self,
+        items: &[I],
+        each: impl Fn(&I) -> Result<T, ScanError> + Sync,
+    ) -> Result<Vec<T>, ScanError> {
+        if items.len() <= 1 {
+            return items.iter().map(each).collect();
+        }
+        let next = AtomicUsize::new(0);
+        let results = self.on_threads(|| {
+            let indexes = std::iter::repeat_with(|| next.fetch_add(1, Relaxed));
+            let taken = indexes.map_while(|index| Some((index, items.get(index)?)));
+            let results =
+                taken.map(|(index, item)| Ok((index, self.check().and_then(|()| each(item))?)));
+            results
+                .collect::<Result<_, ScanError>>()
+                .inspect_err(|_| next.store(items.len(), Relaxed))
+        });
+        results.map(in_order)
+    }
+
+    /// Runs `work` with a source that starts no further threads.
+    pub(crate) fn on_this_thread<T>(
+        &self,
+        work: impl FnOnce(&ScanSource<'_>) -> Result<T, ScanError>,
+    ) -> Result<T, ScanError> {
+        let read_before = self.read_bytes.load(Relaxed);
+        let source = ScanSource {
+            run_on_threads: &|work| work(),
+            read_bytes: read_before.into(),
+            ..*self
+        };
+        let result = work(&source)?;
+        self.count_read(source.read_bytes.into_inner() - read_before)
+            .map(|()| result)
+    }
+
+    /// Returns a value if the cache has it.
+    pub(crate) fn get_cached<T: Derived>(&self, key: DerivedKey) -> Option<Arc<T>> {
+        self.cache.get(&(self.site(), key))
+    }
+
     /// Returns a cached value, or computes it. A short query does not wait long for another one to do so.
     pub(crate) fn cached<T: Derived>(
         &self,
@@ -143,7 +189,7 @@ impl ScanSource<'_> {
             .derived(&(self.site(), key), keep_waiting, compute)
     }
 
-    pub(crate) fn site(&self) -> SiteGeneration {
+    fn site(&self) -> SiteGeneration {
         SiteGeneration {
             site: self.view.site(),
             generation: self.generation,
@@ -154,4 +200,11 @@ impl ScanSource<'_> {
 /// Returns the memory that blocks take once they are decompressed.
 pub(crate) fn memory_bytes(blocks: &[Arc<VisitBlock>]) -> usize {
     blocks.iter().map(|block| block.memory_bytes()).sum()
+}
+
+/// Sorts the numbered results of all threads.
+pub(crate) fn in_order<T>(results: Vec<Vec<(usize, T)>>) -> Vec<T> {
+    let mut results = Vec::from_iter(results.into_iter().flatten());
+    results.sort_unstable_by_key(|(number, _)| *number);
+    results.into_iter().map(|(_, result)| result).collect()
 }

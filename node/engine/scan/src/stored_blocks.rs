@@ -7,12 +7,12 @@ use std::{
 
 use ringtail_analytics::{
     StateError,
-    block::{Excerpt, JoinedDay, VisitBlock},
+    block::{Description, Excerpt, JoinedDay, JoinedHours, VisitBlock},
 };
 use ringtail_proto::{HourStart, SiteRow, UnixMillis};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::{ScanError, ScanSource, selection::Selections};
+use crate::{ScanError, ScanSource};
 
 /// A larger block is read hour by hour, because each thread of a query holds up to three.
 const BLOCKS_PER_BUDGET_MIN: usize = 8;
@@ -21,21 +21,21 @@ const BLOCKS_PER_BUDGET_MIN: usize = 8;
 pub(crate) type Flow = Result<ControlFlow<()>, ScanError>;
 
 /// A part of a range of stored hours.
-pub(crate) enum StoredPart {
+pub(crate) enum StoredPart<T> {
     /// The range of hours that must be read from their own rows.
     Hours(Range<i64>),
-    /// An excerpt of joined hours. It can reach beyond the range.
-    Joined(Arc<VisitBlock>),
+    /// The data of joined hours. It can reach beyond the range.
+    Joined(T),
 }
 
 impl ScanSource<'_> {
     /// Calls `each` for the parts that have the stored hours that begin in a range, in order, until it breaks.
-    pub(crate) fn for_each_part(
+    /// `load` returns `None` for joined hours that must be read from their own rows.
+    pub(crate) fn for_each_part<T>(
         &self,
-        excerpt: Excerpt,
-        selections: Option<&Selections<'_>>,
         range: Range<i64>,
-        mut each: impl FnMut(StoredPart) -> Flow,
+        load: impl Fn(&JoinedHours) -> Result<Option<T>, ScanError>,
+        mut each: impl FnMut(StoredPart<T>) -> Flow,
     ) -> Flow {
         let (zone, mut start, end) = (
             self.view.zone(),
@@ -58,17 +58,9 @@ impl ScanSource<'_> {
                 }
                 let hours = start.max(joined.range.start)..end.min(joined.range.end);
                 start = joined.range.end;
-                let Some((row, checksum)) = joined.row(excerpt) else {
-                    continue;
-                };
-                let block = match selections.and_then(|it| it.get(&joined.range, checksum)) {
-                    None => self.block(row, checksum, || Ok(joined.load(excerpt, self.rows)?))?,
-                    selection => selection,
-                };
-                let block = block.filter(|it| {
-                    it.memory_bytes() <= self.cache.memory.bytes_max() / BLOCKS_PER_BUDGET_MIN
-                });
-                if each(block.map_or(StoredPart::Hours(hours), StoredPart::Joined))?.is_break() {
+                if each(load(&joined)?.map_or(StoredPart::Hours(hours), StoredPart::Joined))?
+                    .is_break()
+                {
                     return Ok(ControlFlow::Break(()));
                 }
             }
@@ -78,6 +70,32 @@ impl ScanSource<'_> {
             start = day_end;
         }
         Ok(ControlFlow::Continue(()))
+    }
+
+    /// Returns an excerpt of joined hours, or `None` if it is missing or too large. With a description, it must be that of the visits.
+    pub(crate) fn joined_block(
+        &self,
+        joined: &JoinedHours,
+        excerpt: Excerpt,
+        description: Option<Description>,
+    ) -> Result<Option<Arc<VisitBlock>>, ScanError> {
+        let block = match (
+            joined.row(excerpt),
+            description.map(|it| (it, joined.description_row(it))),
+        ) {
+            (Some((row, checksum)), None) => {
+                self.block(row, checksum, || Ok(joined.load(excerpt, self.rows)?))?
+            }
+            (Some((_, of_visits)), Some((description, Some((row, checksum))))) => {
+                self.block(row, checksum ^ of_visits, || {
+                    Ok(joined.load_described(description, self.rows)?)
+                })?
+            }
+            _ => None,
+        };
+        Ok(block.filter(|it| {
+            it.memory_bytes() <= self.cache.memory.bytes_max() / BLOCKS_PER_BUDGET_MIN
+        }))
     }
 
     /// Calls `each` for the stored hours that begin in a range, in order, until it breaks.

@@ -7,9 +7,9 @@ use std::{num::NonZeroU64, sync::Arc};
 
 use ringtail_analytics::{
     FoundVisit, MergedUsers, Sale, SiteView, VisitorHistory,
-    block::{BlockSegment, Sighting, key_of},
+    block::{BlockSegment, IdSet, Sighting, key_of},
 };
-use ringtail_proto::{MemoryBudget, RowReader, is_placeholder_id};
+use ringtail_proto::{LogIndex, MemoryBudget, RowReader, is_placeholder_id};
 
 pub(crate) use self::all_links::AllLinks;
 use self::table::{LinkTable, SharedDevice};
@@ -61,6 +61,24 @@ impl UserLinks {
     }
 
     #[inline]
+    /// Returns the version of the ledger from which all links were read.
+    pub(crate) fn base_version(&self) -> LogIndex {
+        self.all.version
+    }
+
+    /// Returns the visitors whose person, or whose person's other visitors, may have changed since that version.
+    pub(crate) fn changed_visitors(&self) -> IdSet<u64> {
+        let (old, mut visitors, mut users) = (&self.all.table, IdSet::default(), IdSet::default());
+        for (&visitor, user) in &self.changed.only_users {
+            if user.is_none() || old.only_users.get(&visitor) != Some(user) {
+                visitors.insert(visitor);
+                users.extend(old.users_of(visitor).chain(self.changed.users_of(visitor)));
+            }
+        }
+        visitors.extend(users.into_iter().flat_map(|user| old.visitors_of(user)));
+        visitors
+    }
+
     fn table_of(&self, visitor: u64) -> &LinkTable {
         if self.changed.only_users.contains_key(&visitor) {
             &self.changed

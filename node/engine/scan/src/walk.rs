@@ -1,26 +1,23 @@
 //! The course of a scan: each thread counts the visits of some windows, and then their rows are merged.
 
-use std::{
-    ops::Range,
-    sync::{
-        Arc,
-        atomic::{AtomicUsize, Ordering::Relaxed},
-    },
-};
+mod finished_days;
+mod merge;
 
-use hashbrown::HashMap;
-use ringtail_proto::{Reservation, Text};
+use std::{ops::Range, sync::Arc};
+
+use ringtail_analytics::block::IdSet;
 use smallvec::SmallVec;
 
+use self::merge::{PartialRows, RowPositions, merge};
 use crate::{
-    Field, People, RevenueConverter, ScanError, ScanQuery, ScanResult, ScanRow, ScanSource,
-    distinct::{DistinctIds, ID_BINS},
+    Field, People, RevenueConverter, ScanError, ScanQuery, ScanResult, ScanSource,
+    distinct::ID_BINS,
     evaluator::SegmentMatch,
     fold::{ScanFold, Tallies},
     selection::Selections,
     site_visits::SiteVisits,
     whole_visits::{SegmentLocation, SegmentRef, for_each_visit},
-    windows::{BlockForm, Windows},
+    windows::Windows,
 };
 
 /// The number of visits counted between two checks of the limits.
@@ -40,11 +37,6 @@ pub struct Scan<'a> {
     /// Whether distinct visitors are counted. Otherwise every row has none.
     pub counts_visitors: bool,
 }
-
-/// The rows of one thread, with the reservations for the rows and for their ids.
-type ThreadRows = (Tallies, Reservation, Reservation);
-/// The position of each row in a result, by its bucket and values.
-type RowPositions = HashMap<(usize, Vec<Option<Text>>), usize>;
 
 impl<'a> Scan<'a> {
     /// Creates a scan that needs only the visits.
@@ -73,36 +65,45 @@ impl<'a> Scan<'a> {
             .first()
             .zip(self.query.buckets.last())
             .filter(|_| !has_no_groups);
-        let periods = buckets.map(|(first, last)| first.start.0..last.end.0);
-        let form = if self.query.needs_only_sales() {
-            BlockForm::Sales
-        } else if self.query.needs_descriptions() {
-            BlockForm::Hours
-        } else {
-            BlockForm::Joined
+        let Some(period) = buckets.map(|(first, last)| first.start.0..last.end.0) else {
+            return Ok(result);
         };
-        let selections = Selections::new(source, self.query);
         let mut first_bin = 0;
         while first_bin < ID_BINS {
-            let windows =
-                Windows::new(source, periods.as_slice(), form).with_selections(selections.as_ref());
-            let threads = source.on_threads(|| {
-                self.count_windows(source, &windows, selections.as_ref(), first_bin)
-            })?;
-            let end = threads
+            let count = |part| self.count_part(source, &period, part, first_bin);
+            let parts = if first_bin == 0 {
+                self.reuse_finished_days(source, &period, count)?
+            } else {
+                count(period.clone())?
+            };
+            let end = parts
                 .iter()
-                .map(|(tallies, ..)| tallies.rows.ids.kept.end)
+                .map(|it| it.ids.kept.end)
                 .min()
                 .unwrap_or(ID_BINS);
-            merge(
-                threads,
-                first_bin..end,
-                (&mut result, &mut positions),
-                source,
-            )?;
+            merge(parts, first_bin..end, (&mut result, &mut positions), source)?;
             first_bin = end;
         }
         Ok(result)
+    }
+
+    /// Returns each thread's rows of the visits that enter the period within `part`.
+    fn count_part(
+        &self,
+        source: &ScanSource<'_>,
+        period: &Range<i64>,
+        part: Range<i64>,
+        first_bin: usize,
+    ) -> Result<Vec<PartialRows>, ScanError> {
+        let selections = Selections::new(source, self.query);
+        let windows = Windows::new(
+            source,
+            std::slice::from_ref(period),
+            self.query.block_form(),
+        )
+        .within(part)
+        .with_selections(selections.as_ref());
+        source.on_threads(|| self.count_windows(source, &windows, selections.as_ref(), first_bin))
     }
 
     fn count_windows(
@@ -111,7 +112,7 @@ impl<'a> Scan<'a> {
         windows: &Windows<'_>,
         selections: Option<&Selections<'_>>,
         first_bin: usize,
-    ) -> Result<ThreadRows, ScanError> {
+    ) -> Result<PartialRows, ScanError> {
         let mut tallies = Tallies::new(self.query);
         tallies.rows.merged_into = self.merged_into.to_vec();
         (tallies.rows.lists_visitors, tallies.rows.ids.kept.start) =
@@ -131,9 +132,8 @@ impl<'a> Scan<'a> {
                 .rows
                 .limit_ids(&ids_memory, source.limits.ids_bytes_max)
         })?;
-        let mut tallies = idle.expect("the last fold has returned the tallies");
-        tallies.rows.ids.flush();
-        Ok((tallies, rows_memory, ids_memory))
+        let tallies = idle.expect("the last fold has returned the tallies");
+        Ok(PartialRows::new(tallies, rows_memory, ids_memory))
     }
 }
 
@@ -184,11 +184,18 @@ fn count_window(
             }
         }
     }
-    partial.sort_unstable();
-    let by_visitor = partial.chunk_by(|(one, _), (other, _)| one.visitor == other.visitor);
-    for found in
-        by_visitor.filter(|found| found.iter().any(|(_, passes)| *passes != SegmentMatch::No))
+    if partial
+        .iter()
+        .any(|(_, passes)| *passes == SegmentMatch::No)
     {
+        let candidates = partial
+            .iter()
+            .filter(|(_, passes)| *passes != SegmentMatch::No);
+        let visitors = IdSet::from_iter(candidates.map(|(it, _)| it.visitor));
+        partial.retain(|(it, _)| visitors.contains(&it.visitor));
+    }
+    partial.sort_unstable();
+    for found in partial.chunk_by(|(one, _), (other, _)| one.visitor == other.visitor) {
         let locations: SmallVec<[SegmentLocation; 4]> =
             found.iter().map(|(location, _)| *location).collect();
         for_each_visit(&visits.blocks, &locations, |segments| {
@@ -200,69 +207,4 @@ fn count_window(
     }
     // The results of a filter are meaningless after a cancellation, so the check comes last.
     check(&fold.tallies)
-}
-
-/// Adds the rows of one pass to the result. The passes after the first only add distinct ids.
-fn merge(
-    threads: Vec<ThreadRows>,
-    bins: Range<usize>,
-    (result, positions): (&mut ScanResult, &mut RowPositions),
-    source: &ScanSource<'_>,
-) -> Result<(), ScanError> {
-    let is_first_pass = bins.start == 0;
-    let has_distinct_rows = threads.len() == 1 && bins.len() == ID_BINS;
-    let (mut lists, mut lists_memory) = (Vec::new(), Vec::new());
-    for (tallies, rows_memory, ids_memory) in threads {
-        lists_memory.push(ids_memory);
-        if is_first_pass {
-            result.unlisted_events += tallies.unlisted_events;
-            result.last_unlisted_hour = result.last_unlisted_hour.max(tallies.last_unlisted_hour);
-            result.lacks_values |= tallies.lacks_values;
-            result.memory.push(rows_memory);
-        }
-        result
-            .rows
-            .reserve(tallies.rows.len().saturating_sub(result.rows.len()));
-        let ((ids, rows), mut sets) = (tallies.rows.finish(&tallies.groups), Vec::new());
-        for row in rows {
-            let Some(row) = row else {
-                sets.extend([None; 2]);
-                continue;
-            };
-            let next = result.rows.len();
-            let position = if has_distinct_rows {
-                next
-            } else {
-                *positions
-                    .entry((row.bucket, row.values.clone()))
-                    .or_insert(next)
-            };
-            result.lacks_values |= row.values.contains(&None);
-            match result.rows.get_mut(position) {
-                Some(known) if is_first_pass => known.add_sums(&row),
-                Some(_) => {}
-                None => result.rows.push(ScanRow { visitors: 0, ..row }),
-            }
-            sets.extend([0, 1].map(|set| Some(2 * position as u32 + set)));
-            source.check_rows(result.rows.len())?;
-        }
-        lists.push((ids, sets));
-    }
-    if lists.iter().all(|(ids, _)| ids.memory_bytes() == 0) {
-        return Ok(());
-    }
-    let (next_bin, sets) = (AtomicUsize::new(bins.start), 2 * result.rows.len());
-    let counts = source.on_threads(|| {
-        let own = std::iter::repeat_with(|| next_bin.fetch_add(1, Relaxed))
-            .take_while(|bin| *bin < bins.end && source.check().is_ok());
-        let counts = DistinctIds::count(&lists, own, sets);
-        source.check().map(|()| counts)
-    })?;
-    for counts in counts {
-        for (row, [visitors, users]) in result.rows.iter_mut().zip(counts.as_chunks().0) {
-            row.visitors += visitors;
-            row.users += users;
-        }
-    }
-    Ok(())
 }

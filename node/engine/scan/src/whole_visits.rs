@@ -14,6 +14,8 @@ use crate::{
     refs::ValueRef,
 };
 
+pub(crate) const VISIT_MS_MAX: i64 = VISIT_HOURS_MAX * HOUR_MS;
+
 /// The location of a segment, preceded by the fields that sort the segments of a visit together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct SegmentLocation {
@@ -136,13 +138,12 @@ pub(crate) fn for_each_visit<'a>(
 /// Returns the time at which a visit must end, [`VISIT_HOURS_MAX`] hours after its first hour starts. If the start of
 /// the run was not loaded, its visits are assumed to follow each other without a gap.
 fn end_of_visit(first: &SegmentLocation, is_next_in_run: bool) -> i64 {
-    const VISIT_MS: i64 = VISIT_HOURS_MAX * HOUR_MS;
     let since_run_ms = first.hour_ms - first.run_first_ms;
     let elapsed_ms = if is_next_in_run || since_run_ms < 0 {
         0
     } else {
         // The run's first hour starts up to an hour before its first event.
-        (since_run_ms + HOUR_MS - 1) / HOUR_MS * HOUR_MS % VISIT_MS
+        (since_run_ms + HOUR_MS - 1) / HOUR_MS * HOUR_MS % VISIT_MS_MAX
     };
-    first.hour_ms - elapsed_ms + VISIT_MS
+    first.hour_ms - elapsed_ms + VISIT_MS_MAX
 }

@@ -7,7 +7,7 @@ use std::{
 
 use ringtail_analytics::{
     DAY_MS, HOUR_MS,
-    block::{Excerpt, VisitBlock},
+    block::{Description, Excerpt, JoinedHours, VisitBlock},
 };
 use ringtail_proto::{HourStart, UnixMillis};
 
@@ -17,18 +17,18 @@ use crate::{
     stored_blocks::{Flow, StoredPart},
 };
 
-/// The latest stored hours are often rewritten, because of late events and ongoing visits.
-const STABLE_AFTER_MS: i64 = 6 * HOUR_MS;
 /// The length of a window of sales.
 const SALES_WINDOW_MS: i64 = 8 * DAY_MS;
 
 /// The form in which a query reads stored visits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BlockForm {
-    /// The rows of single hours, which alone have the titles, search terms, items and Web Vitals of all events.
+    /// The rows of single hours, which alone have all details of their events.
     Hours,
     /// Joined days where they exist.
     Joined,
+    /// Like `Joined`, with one description in place of the other details.
+    Described(Description),
     /// Only the parts in [`Excerpt::Sales`].
     Sales,
 }
@@ -54,6 +54,8 @@ struct Cursor<'a> {
     selections: Option<&'a Selections<'a>>,
     /// The current period and the later ones.
     periods: &'a [Range<i64>],
+    /// The part of the periods that the windows cover.
+    part: Range<i64>,
     /// The start of the next window, unless that is the first of its period.
     next_ms: Option<i64>,
     taken: usize,
@@ -72,6 +74,7 @@ impl<'a> Windows<'a> {
             source,
             form,
             periods,
+            part: i64::MIN..i64::MAX,
             next_ms: None,
             selections: None,
             taken: 0,
@@ -83,6 +86,12 @@ impl<'a> Windows<'a> {
     /// Makes the windows read cached selections instead of their blocks.
     pub(crate) fn with_selections(self, selections: Option<&'a Selections<'a>>) -> Self {
         self.cursor().selections = selections;
+        self
+    }
+
+    /// Limits the windows to the visits that enter their period within a range.
+    pub(crate) fn within(self, part: Range<i64>) -> Self {
+        self.cursor().part = part;
         self
     }
 
@@ -111,8 +120,10 @@ impl Cursor<'_> {
             .map_or(i64::MAX, |hour| hour.0);
         while let [period, later @ ..] = self.periods {
             let period = period.start.max(first_ms)..period.end;
-            if self.next_ms.unwrap_or(period.start) < period.end {
-                return self.plan(period).map(Some);
+            let rest = self.next_ms.unwrap_or(period.start.max(self.part.start))
+                ..period.end.min(self.part.end);
+            if !rest.is_empty() {
+                return self.plan(period, rest).map(Some);
             }
             (self.periods, self.next_ms) = (later, None);
             (self.blocks, self.loaded) = (Vec::new(), 0..0);
@@ -120,18 +131,19 @@ impl Cursor<'_> {
         Ok(None)
     }
 
-    fn plan(&mut self, period: Range<i64>) -> Result<WindowPlan, ScanError> {
-        let start = self.next_ms.unwrap_or(period.start);
-        let stored_end = period.end.min(self.source.view.hot_from().0);
+    /// Plans the first window of the rest of a period.
+    fn plan(&mut self, period: Range<i64>, rest: Range<i64>) -> Result<WindowPlan, ScanError> {
+        let start = rest.start;
+        let stored_end = rest.end.min(self.source.view.hot_from().0);
         let end = match self.form {
             BlockForm::Sales => (start.div_euclid(SALES_WINDOW_MS) + 1) * SALES_WINDOW_MS,
-            BlockForm::Hours | BlockForm::Joined => self.load_own_hours(start..stored_end)?,
+            _ => self.load_own_hours(start..stored_end)?,
         };
         // The last window also takes the hours in memory.
-        let range = start..if end < stored_end { end } else { period.end };
+        let range = start..if end < stored_end { end } else { rest.end };
         let near = match self.form {
             BlockForm::Sales => 0..0,
-            BlockForm::Hours | BlockForm::Joined => self.load_neighbours(&range)?,
+            _ => self.load_neighbours(&range)?,
         };
         let blocks = self
             .blocks
@@ -188,17 +200,23 @@ impl Cursor<'_> {
                 ControlFlow::Break(())
             })
         };
-        let flow =
-            if self.form == BlockForm::Hours {
-                source.for_each_hour(range.clone(), add)?
-            } else {
-                source.for_each_part(Excerpt::Visits, self.selections, range.clone(), |part| {
-                    match part {
-                        StoredPart::Hours(hours) => source.for_each_hour(hours, &mut add),
-                        StoredPart::Joined(block) => add(block),
-                    }
-                })?
+        let flow = if self.form == BlockForm::Hours {
+            source.for_each_hour(range.clone(), add)?
+        } else {
+            let description = match self.form {
+                BlockForm::Described(description) => Some(description),
+                _ => None,
             };
+            let load = |joined: &JoinedHours| {
+                let whole = || source.joined_block(joined, Excerpt::Visits, description);
+                self.selections
+                    .map_or_else(whole, |it| it.read(joined, whole))
+            };
+            source.for_each_part(range.clone(), load, |part| match part {
+                StoredPart::Hours(hours) => source.for_each_hour(hours, &mut add),
+                StoredPart::Joined(block) => add(block),
+            })?
+        };
         if flow.is_continue() && !range.is_empty() {
             self.loaded = self.loaded.start.min(range.start)..self.loaded.end.max(range.end);
         }
@@ -229,12 +247,6 @@ impl Cursor<'_> {
         self.load(self.loaded.end..end, usize::MAX)?;
         Ok(near)
     }
-}
-
-/// Returns the UTC midnight before which the site's stored hours rarely change.
-pub(crate) fn stable_end_ms(source: &ScanSource<'_>) -> i64 {
-    let end_ms = source.view.hot_from().0.saturating_sub(STABLE_AFTER_MS);
-    end_ms.saturating_sub(end_ms.rem_euclid(DAY_MS))
 }
 
 /// Returns whether the time from a first to a last event overlaps a range.

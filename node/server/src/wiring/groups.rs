@@ -91,9 +91,8 @@ async fn open_partitions(
         (*metadata_view.slots()).clone(),
     );
     let ring = core.metadata.view();
-    let machine = ringtail_aggregator::Aggregator::joining_days(move || {
-        ring.has_feature(ringtail_proto::Feature::JoinedDays)
-    });
+    let machine =
+        ringtail_aggregator::Aggregator::joining_days(move |feature| ring.has_feature(feature));
     let machine = core.fault.site_machine(machine, core.clock.now());
     let opened = Partitions::open(&core.raft, slots, hosted, machine, deps, options).await;
     let partitions = opened.map_err(ExitError::damaged)?;

@@ -14,7 +14,7 @@ use crate::{
     rows::{
         columns::PackedColumn,
         event_columns::EventColumn,
-        joined_values::{JoinedValues, ValueCopier},
+        joined_values::{JoinedValues, KeptDetails, ValueCopier},
     },
     visit::{details::Details, remap::Remap},
 };
@@ -100,8 +100,12 @@ impl ExcerptWriter {
         let Some(BlockValues::FromRow(from)) = hour.values() else {
             unreachable!("the hour is stored by column, and was unpacked");
         };
-        let with_descriptions = self.excerpt != Excerpt::Visits;
-        let mut copier = ValueCopier::new(from, &mut self.values, with_descriptions);
+        let kept = if self.excerpt == Excerpt::Visits {
+            KeptDetails::WithoutDescriptions
+        } else {
+            KeptDetails::All
+        };
+        let mut copier = ValueCopier::new(from, &mut self.values, kept);
         // The position of each kept event, and its time since the previous one.
         let mut events = Vec::new();
         for (number, segment) in (0..).zip(hour.segments()) {

@@ -9,13 +9,27 @@ use super::{visit_block::VisitBlock, writer::BlockWriter};
 use crate::{SiteView, id_hash::IdMap};
 
 /// The event runs in memory that overlap a time range.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct HotBlocks {
     /// One block for each hour of the runs, in order.
     pub blocks: Vec<VisitBlock>,
     /// By visitor id, the times of the first and last event of the runs that extend into stored hours. The stored rows
     /// of these runs are out of date.
-    pub spans_reaching_store: IdMap<u64, SmallVec<[(i64, i64); 1]>>,
+    spans_reaching_store: IdMap<u64, SmallVec<[(i64, i64); 1]>>,
+}
+
+impl HotBlocks {
+    /// Returns whether a newer version of a stored run is in memory. That run has every id of its stored segments.
+    #[inline]
+    #[must_use]
+    pub fn supersedes(&self, visitor: u64, (first_ms, last_ms): (i64, i64)) -> bool {
+        let spans = self.spans_reaching_store.get(&visitor);
+        spans.is_some_and(|spans| {
+            spans
+                .iter()
+                .any(|span| span.0 <= first_ms && last_ms <= span.1)
+        })
+    }
 }
 
 impl SiteView {
@@ -23,6 +37,9 @@ impl SiteView {
     #[must_use]
     pub fn hot_blocks(&self, from: UnixMillis, to: UnixMillis) -> HotBlocks {
         let hot_from = self.hot_from();
+        if to.0 <= hot_from.0 && to.0 <= self.stored_until_ms() {
+            return HotBlocks::default();
+        }
         let mut spans_reaching_store: IdMap<u64, SmallVec<_>> = IdMap::default();
         let mut hours: BTreeMap<HourStart, BlockWriter<'_>> = BTreeMap::new();
         self.for_each_run_batch(|runs| {

@@ -9,6 +9,7 @@ mod joined;
 mod unlisted;
 mod values;
 mod visit_block;
+mod visitor_list;
 mod writer;
 
 pub use excerpt::{Excerpt, ExcerptWriter};
@@ -18,6 +19,7 @@ pub use joined::{JoinLimits, JoinedDay, JoinedDictionary, JoinedHours, join_days
 pub use unlisted::UnlistedEvents;
 pub use values::BlockValues;
 pub use visit_block::{BlockSegment, ColumnSet, ENGAGEMENT, PAGEVIEW, PASSIVE, VisitBlock};
+pub use visitor_list::{VisitorEntry, VisitorList};
 
 pub use crate::{
     id_hash::{IdHash, IdHasher, IdMap, IdSet},
@@ -34,7 +36,7 @@ pub use crate::{
         details::{Detail, Details},
         event_kind::EventKind,
         extras::{CAMPAIGN_DIMENSIONS, campaign_field, campaign_text, item_field, parse_rate},
-        hit_sum::HitKind,
+        hit_sum::{Description, HitKind},
         views::{EntryExitViews, PageView, page_hash},
     },
 };

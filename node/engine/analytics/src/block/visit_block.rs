@@ -260,6 +260,7 @@ impl VisitBlock {
             None => self
                 .joined
                 .as_ref()
+                .filter(|row| row.checksum.is_some())
                 .map_or(self.segments().len(), JoinedRow::segment_count),
         }
     }
@@ -301,10 +302,16 @@ impl VisitBlock {
         self.last_hour.is_some()
     }
 
-    /// Returns the checksum of the block's row if that belongs to a joined day. Such a block has no folded values.
+    /// Returns whether the block reads a row of a joined day. Such a block has no folded values.
+    #[must_use]
+    pub const fn is_joined(&self) -> bool {
+        self.joined.is_some()
+    }
+
+    /// Returns the checksum of that row, if the block has all of its segments.
     #[must_use]
     pub fn joined_checksum(&self) -> Option<u64> {
-        Some(self.joined.as_ref()?.checksum)
+        self.joined.as_ref()?.checksum
     }
 
     /// Decompresses the block, and returns whether it has folded some of its values into the remainder.

@@ -1,12 +1,10 @@
 //! Reads of users, single orders and hours, for readers that do not just sum the sales.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    ops::ControlFlow,
-};
+use std::{collections::BTreeSet, ops::ControlFlow};
 
-use ringtail_proto::{EventId, HourStart, OrderDetails, RowReader, SiteRow, UnixMillis, VisitorId};
-use xxhash_rust::xxh3::xxh3_64_with_seed;
+use ringtail_proto::{
+    EventId, HourStart, LogIndex, OrderDetails, RowReader, SiteRow, UnixMillis, VisitorId,
+};
 
 use super::{
     BUYER_ROWS, CopyStatus, Sale, SenderKind, Sighting, VisitorLink,
@@ -14,7 +12,7 @@ use super::{
     order_ids::namesake_id,
     order_mark, sales_row, spellings,
 };
-use crate::{DAY_MS, SiteView, StateError, id_hash::IdMap};
+use crate::{SiteView, StateError, id_hash::IdMap};
 
 impl SiteView {
     /// Visits the key of each user with its links, in no particular order, until `each` breaks. A user occurs
@@ -87,38 +85,32 @@ impl SiteView {
         Ok(hours.collect())
     }
 
-    /// Returns the start of each UTC day that overlaps `first..=last` and may have sales. Each comes with a checksum of its
-    /// sales, or with `None` if they have changed since the last checkpoint.
+    /// Returns the first UTC hour that overlaps `first..=last` and may have sales.
     ///
     /// # Errors
     /// Fails if a row cannot be read.
-    pub fn sales_days(
+    pub fn first_sales_hour(
         &self,
         (first, last): (UnixMillis, UnixMillis),
         rows: &dyn RowReader,
-    ) -> Result<BTreeMap<i64, Option<u64>>, StateError> {
-        let day_of = |ms: i64| ms.saturating_sub(ms.rem_euclid(DAY_MS));
-        let (first, last) = (
-            sales_row(day_of(first.0)),
-            sales_row(day_of(last.0).saturating_add(DAY_MS - 1)),
-        );
-        let mut days = BTreeMap::new();
+    ) -> Result<Option<HourStart>, StateError> {
         if first > last {
-            return Ok(days);
+            return Ok(None);
         }
-        rows.range(first, last, &mut |row, bytes| {
-            if let SiteRow::Sales(hour) = row {
-                let checksum: &mut Option<u64> = days.entry(day_of(hour.0)).or_default();
-                *checksum = Some(xxh3_64_with_seed(&bytes, checksum.unwrap_or_default()));
-            }
-            ControlFlow::Continue(())
-        })?;
-        for row in self.ledger.sales.unsaved_keys((first, last)) {
-            if let SiteRow::Sales(hour) = row {
-                days.insert(day_of(hour.0), None);
-            }
-        }
-        Ok(days)
+        let (first, last) = (sales_row(first.0), sales_row(last.0));
+        let unsaved = self.ledger.sales.unsaved_keys((first, last)).take(1);
+        Ok(match unsaved.chain(rows.first(first, last)?).min() {
+            Some(SiteRow::Sales(hour)) => Some(hour),
+            _ => None,
+        })
+    }
+
+    /// Returns a version that changes whenever an order or a refund before a time may have changed.
+    #[must_use]
+    pub fn sales_version(&self, end: UnixMillis) -> LogIndex {
+        self.ledger
+            .sales_changes
+            .last_rewrite_before(HourStart(end.0))
     }
 
     /// Returns the refunds of an order, regardless of their time.

@@ -52,7 +52,7 @@ use table::Table;
 pub use visitor::Sighting;
 use visitor::Visitor;
 
-use crate::{HOUR_MS, StateError};
+use crate::{HOUR_MS, StateError, state::rewrite_log::RewriteLog};
 
 /// With this much memory in changed rows, a checkpoint is due immediately.
 const UNSAVED_BYTES_MAX: usize = 64 << 20;
@@ -79,6 +79,7 @@ pub(crate) struct Ledger {
     orders: Table<Order>,
     /// Derived from the orders, so that a report reads a period sequentially.
     sales: Table<SalesHour>,
+    sales_changes: RewriteLog,
     /// Also derived from the orders: the key of the user, and the link to the visitor who supplies the visit.
     buyers: Table<Option<(u64, VisitorLink)>>,
     people: Table<Person>,
@@ -142,15 +143,26 @@ impl Ledger {
             }
         }
         for row in before.keys().filter(|row| !after.contains_key(row)) {
-            self.sales.get_mut(*row, rows)?.remove(&key);
+            self.sales_mut(*row, rows)?.remove(&key);
         }
         for (row, sales) in after {
             if before.get(&row) != Some(&sales) {
                 self.unsaved_items += sales.iter().map(|sale| sale.items.len()).sum::<usize>();
-                self.sales.get_mut(row, rows)?.insert(key, sales.into());
+                self.sales_mut(row, rows)?.insert(key, sales.into());
             }
         }
         Ok(result)
+    }
+
+    fn sales_mut(
+        &mut self,
+        row: SiteRow,
+        rows: &dyn RowReader,
+    ) -> Result<&mut SalesHour, StateError> {
+        if let SiteRow::Sales(hour) = row {
+            self.sales_changes.record(hour, self.changed_at);
+        }
+        self.sales.get_mut(row, rows)
     }
 
     /// Changes a person, who is empty if they are new.
@@ -326,6 +338,7 @@ impl Ledger {
             writes.extend(ledger.imported.writes());
             *ledger = Arc::new(Self {
                 link_changes: ledger.link_changes.clone(),
+                sales_changes: ledger.sales_changes.clone(),
                 ..Self::stored_at(ledger.changed_at)
             });
         }
@@ -336,6 +349,7 @@ impl Ledger {
         Self {
             changed_at,
             link_changes: LinkChanges::since(changed_at),
+            sales_changes: RewriteLog::since(changed_at),
             ..Self::default()
         }
     }

@@ -14,6 +14,7 @@ use super::{
 };
 use crate::{
     NO_VALUE, REMAINDER, ValueId,
+    block::Description,
     visit::{details::Details, hit_sum::HitKind, remap::Remap},
 };
 
@@ -78,10 +79,17 @@ impl JoinedValues {
 pub(crate) struct ValueCopier<'a> {
     from: &'a PackedValues,
     to: &'a mut JoinedValues,
-    /// Whether the events keep their [descriptions](HitKind::is_description).
-    with_descriptions: bool,
+    kept: KeptDetails,
     /// For each [`Table`], the new ids of the values that were copied.
     copied: [Vec<Option<ValueId>>; 5],
+}
+
+/// The details that events keep when they are copied.
+#[derive(Clone, Copy)]
+pub(crate) enum KeptDetails {
+    All,
+    WithoutDescriptions,
+    Only(Description),
 }
 
 /// A list of a dictionary.
@@ -95,11 +103,7 @@ enum Table {
 }
 
 impl<'a> ValueCopier<'a> {
-    pub(crate) fn new(
-        from: &'a PackedValues,
-        to: &'a mut JoinedValues,
-        with_descriptions: bool,
-    ) -> Self {
+    pub(crate) fn new(from: &'a PackedValues, to: &'a mut JoinedValues, kept: KeptDetails) -> Self {
         let details = from.all_details().map_or(0, <[_]>::len);
         let lens = [
             from.ends.len(),
@@ -111,7 +115,7 @@ impl<'a> ValueCopier<'a> {
         Self {
             from,
             to,
-            with_descriptions,
+            kept,
             copied: lens.map(|len| vec![None; len]),
         }
     }
@@ -197,8 +201,22 @@ impl Remap for ValueCopier<'_> {
     fn details(&mut self, value: ValueId) -> ValueId {
         self.translate(Table::Details, value, |it| {
             let details = it.from.details(value)?;
-            let with_descriptions = it.with_descriptions;
-            let copy = details.remapped_if(it, |kind| with_descriptions || !kind.is_description());
+            let copy = match it.kept {
+                KeptDetails::All => details.remapped(it),
+                KeptDetails::WithoutDescriptions => {
+                    details.remapped_if(it, |kind| kind.description().is_none())
+                }
+                KeptDetails::Only(only) => {
+                    let values = details
+                        .remapped_if(it, |kind| kind.description() == Some(only))
+                        .values;
+                    Some(Details {
+                        values,
+                        revenue: None,
+                    })
+                    .filter(|copy| !copy.is_empty())?
+                }
+            };
             Some(it.to.details.intern(copy))
         })
     }

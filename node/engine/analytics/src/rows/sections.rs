@@ -63,6 +63,15 @@ impl Sections {
         Ok(Self(found))
     }
 
+    /// Replaces some sections with those of another container, in order.
+    pub(crate) fn replace(&mut self, numbers: &[usize], others: Self) {
+        for (number, other) in numbers.iter().zip(others.0) {
+            if let Some(section) = self.0.get_mut(*number) {
+                *section = other;
+            }
+        }
+    }
+
     /// Returns the uncompressed length of a section.
     pub(crate) fn plain_len(&self, number: usize) -> usize {
         let section = self.0.get(number);

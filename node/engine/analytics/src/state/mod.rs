@@ -27,7 +27,7 @@ mod people;
 mod recent;
 mod repair;
 mod resolve;
-mod rewrite_log;
+pub(crate) mod rewrite_log;
 mod rollup_check;
 mod row_changes;
 mod run_lookup;

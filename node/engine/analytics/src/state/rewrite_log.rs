@@ -9,16 +9,16 @@ const STEPS_MAX: usize = 8;
 /// Pairs of the first rewritten hour and the log index of the rewrite. Later pairs have later hours, because a rewrite
 /// from an earlier hour supersedes the pairs before it.
 #[derive(Clone, Debug, Default)]
-pub(super) struct RewriteLog(SmallVec<[(HourStart, LogIndex); 1]>);
+pub(crate) struct RewriteLog(SmallVec<[(HourStart, LogIndex); 1]>);
 
 impl RewriteLog {
     /// Creates a log in which all hours were last written at this index.
-    pub(super) fn since(index: LogIndex) -> Self {
+    pub(crate) fn since(index: LogIndex) -> Self {
         Self([(HourStart(i64::MIN), index)].into_iter().collect())
     }
 
     /// Records that the hours from `from` on were rewritten.
-    pub(super) fn record(&mut self, from: HourStart, index: LogIndex) {
+    pub(crate) fn record(&mut self, from: HourStart, index: LogIndex) {
         self.0.retain(|(hour, _)| *hour < from);
         self.0.push((from, index));
         if self.0.len() > STEPS_MAX {
@@ -37,7 +37,7 @@ impl RewriteLog {
     }
 
     /// Returns the log index of the last rewrite of any hour before this one.
-    pub(super) fn last_rewrite_before(&self, hour: HourStart) -> LogIndex {
+    pub(crate) fn last_rewrite_before(&self, hour: HourStart) -> LogIndex {
         let mut latest_first = self.0.iter().rev();
         let known = latest_first.find(|(from, _)| *from < hour);
         known.map_or(LogIndex(0), |(_, index)| *index)

@@ -2,7 +2,11 @@
 
 mod hot_hours;
 
-use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    ops::ControlFlow,
+    sync::{Arc, OnceLock},
+};
 
 use ringtail_proto::{
     DropReason, EventFlags, EventId, HourStart, LogIndex, RowReader, SiteId, SiteRow, Text,
@@ -51,6 +55,8 @@ pub struct SiteView {
     timeout_ms_max: i64,
     values: Values,
     chunks: Vec<Arc<RunChunk>>,
+    /// The result of [`Self::stored_until_ms`].
+    stored_until_ms: OnceLock<i64>,
     hours: BTreeMap<HourStart, (Arc<Minutes>, RemainderCounts)>,
     hot_from: Option<HourStart>,
     first_hour: Option<HourStart>,
@@ -88,6 +94,14 @@ pub struct RangeVersion {
     in_memory: Option<(LogIndex, bool)>,
 }
 
+impl RangeVersion {
+    /// Returns true if no visit of the range is in memory. Otherwise every event changes the version.
+    #[must_use]
+    pub const fn is_stored(&self) -> bool {
+        self.in_memory.is_none()
+    }
+}
+
 impl SiteState {
     /// Returns a snapshot that later changes do not affect.
     ///
@@ -107,6 +121,7 @@ impl SiteState {
             timeout_ms_max: self.timeout_ms_max,
             values: self.interner.values().clone(),
             chunks: self.runs.chunks().to_vec(),
+            stored_until_ms: OnceLock::new(),
             hours: self
                 .hours
                 .range(hot_from..)
@@ -214,11 +229,22 @@ impl SiteView {
         self.incomplete_since
     }
 
+    /// Returns the time before which no run in memory has an event.
+    #[must_use]
+    pub fn stored_until_ms(&self) -> i64 {
+        *self.stored_until_ms.get_or_init(|| {
+            self.runs()
+                .map(EventRun::first_ms)
+                .fold(self.hot_from().0, i64::min)
+        })
+    }
+
     /// Returns a version that changes whenever the visits with an event in the range may have changed.
     #[must_use]
     pub fn version(&self, from: UnixMillis, to: UnixMillis) -> RangeVersion {
         let is_in_range = |run: &EventRun| run.first_ms() < to.0 && run.last_ms() >= from.0;
-        let is_hot = to.0 > self.hot_from().0 || self.runs().any(is_in_range);
+        let is_hot = to.0 > self.hot_from().0
+            || to.0 > self.stored_until_ms() && self.runs().any(is_in_range);
         // A visit can continue in later hours.
         let visits_end = HourStart(to.0.saturating_add(VISIT_HOURS_MAX * HOUR_MS));
         RangeVersion {

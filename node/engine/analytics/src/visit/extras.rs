@@ -7,6 +7,8 @@ use crate::{Dimension, interner::Interner};
 
 /// The ASCII unit separator, which divides the fields of an item.
 const SEPARATOR: &str = "\u{1f}";
+/// A search for a character is several times faster than one for a string.
+const SEPARATOR_CHAR: char = '\u{1f}';
 
 /// A text field of an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,7 +77,7 @@ pub(crate) fn item_text(item: &EventItem) -> String {
 
 /// Returns one field of the dictionary value of an item.
 pub fn item_field(text: &str, field: ItemField) -> &str {
-    text.split(SEPARATOR)
+    text.split(SEPARATOR_CHAR)
         .nth(field as usize)
         .unwrap_or_default()
 }
@@ -103,7 +105,7 @@ pub fn campaign_text(fields: [&[u8]; Acquisition::LEN]) -> String {
 /// Returns one field of the dictionary value of a campaign, or `None` if the dimension does not describe campaigns.
 #[must_use]
 pub fn campaign_field(text: &str, dimension: Dimension) -> Option<&str> {
-    text.split(SEPARATOR)
+    text.split(SEPARATOR_CHAR)
         .nth(CAMPAIGN_DIMENSIONS.iter().position(|it| *it == dimension)?)
 }
 

@@ -8,6 +8,23 @@ use crate::{Dimension, Money, ValueId, money};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct HitKind(pub(crate) u8);
 
+/// Details of events that have many distinct values, and that few queries read. The order is that of the rows of a joined day.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Description {
+    /// The title of the page.
+    Title,
+    /// The text that the visitor searched for.
+    SearchTerm,
+    /// The products.
+    Items,
+    /// The samples of LCP, INP and CLS.
+    WebVitals,
+}
+
+impl Description {
+    pub(crate) const ALL: [Self; 4] = [Self::Title, Self::SearchTerm, Self::Items, Self::WebVitals];
+}
+
 impl HitKind {
     pub(crate) const PAGE: Self = Self(0);
     pub(crate) const HOSTNAME: Self = Self(1);
@@ -62,10 +79,16 @@ impl HitKind {
         )
     }
 
-    /// Returns true for titles, search terms, items and Web Vitals. They make up most of a dictionary, and few queries read them.
-    pub(crate) fn is_description(self) -> bool {
-        matches!(self, Self::TITLE | Self::SEARCH_TERM | Self::ITEM)
-            || Self::WEB_VITALS.contains(&self)
+    /// Returns the description to which this kind belongs.
+    pub(crate) fn description(self) -> Option<Description> {
+        match self {
+            Self::TITLE => Some(Description::Title),
+            Self::SEARCH_TERM => Some(Description::SearchTerm),
+            Self::ITEM => Some(Description::Items),
+            _ => Self::WEB_VITALS
+                .contains(&self)
+                .then_some(Description::WebVitals),
+        }
     }
 
     pub(crate) const fn property(slot: u8) -> Self {

@@ -325,6 +325,12 @@ impl Scope {
             filters: vec![json!(["is", "visit:country", [country]])],
             ..self.clone()
         };
+        // An open dashboard repeats its requests for a period that includes today.
+        let live = Self {
+            last_ago: 0,
+            filters: vec![json!(["is", "visit:country", ["DE"]])],
+            ..self.clone()
+        };
         let steps = ["view_item", "add_to_cart", "purchase"]
             .map(|name| json!(["is", "event:name", [name]]));
         let top = |request, metric: &str| {
@@ -365,6 +371,7 @@ impl Scope {
         let mut questions = vec![
             ("panels", self.panels()),
             ("filtered_panels", with_filter.panels()),
+            ("live_panels", live.panels()),
             ("overview", self.overview()),
             ("filtered_overview", with_filter.overview()),
             ("sales", self.sales()),

@@ -15,6 +15,7 @@ mod discarded_rollups;
 mod expired_days;
 mod explained_changes;
 mod filters;
+mod finished_days;
 mod hot_hours;
 mod imported_totals;
 mod keyed_orders;

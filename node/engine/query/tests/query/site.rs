@@ -466,6 +466,7 @@ impl TestSite {
                     JoinLimits {
                         day_events_min: 0,
                         block_events: 100,
+                        with_supplements: true,
                     },
                 )
                 .unwrap(),
@@ -543,6 +544,13 @@ impl TestSite {
     /// Like [`Self::take_hours_scanned`], for the directories of joined days.
     pub(crate) fn take_days_read(&self) -> usize {
         self.rows.days_read.swap(0, Ordering::Relaxed)
+    }
+
+    /// Removes the day rollups with some codes.
+    pub(crate) fn remove_day_rows(&mut self, codes: std::ops::RangeFrom<u32>) {
+        self.rows
+            .rows
+            .retain(|row, _| !matches!(row, SiteRow::DayRollup(_, code) if codes.contains(code)));
     }
 
     pub(crate) fn at(&mut self, now: &str) -> &mut Self {

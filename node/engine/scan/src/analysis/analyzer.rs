@@ -4,7 +4,7 @@ use std::{
     ops::Range,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
 };
 
@@ -15,6 +15,7 @@ use super::window::Window;
 use crate::{
     Filter, People, RevenueConverter, ScanError, ScanSource, UserLinks,
     site_visits::SiteVisits,
+    source::in_order,
     windows::{BlockForm, Windows},
 };
 
@@ -151,25 +152,10 @@ impl<'a> Analyzer<'a> {
         items: &[I],
         each: impl Fn(&I) -> Result<T, ScanError> + Sync,
     ) -> Result<Vec<T>, ScanError> {
-        let next = AtomicUsize::new(0);
-        let results = self.source.scan.on_threads(|| {
-            let indexes = std::iter::repeat_with(|| next.fetch_add(1, Relaxed));
-            let taken = indexes.map_while(|index| Some((index, items.get(index)?)));
-            let results =
-                taken.map(|(index, item)| Ok((index, self.check().and_then(|()| each(item))?)));
-            results
-                .collect::<Result<_, ScanError>>()
-                .inspect_err(|_| next.store(items.len(), Relaxed))
-        });
-        results.map(in_order)
+        self.source
+            .scan
+            .map(items, |item| self.check().and_then(|()| each(item)))
     }
-}
-
-/// Sorts the numbered results of all threads.
-fn in_order<T>(results: Vec<Vec<(usize, T)>>) -> Vec<T> {
-    let mut results = Vec::from_iter(results.into_iter().flatten());
-    results.sort_unstable_by_key(|(number, _)| *number);
-    results.into_iter().map(|(_, result)| result).collect()
 }
 
 /// Returns the index of the bucket that contains a time, given the start of each bucket.

@@ -94,8 +94,16 @@ pub struct Cause {
 impl Analyzer<'_> {
     /// Explains the difference of a metric between two periods.
     pub fn explain_change(&self, query: &ChangeQuery<'_>) -> Result<ChangeExplanation, ScanError> {
-        let observations = Observations::read(self, query)?;
-        let mut outcome = Search::new(self, query, &observations)?.run()?;
+        let labels = labeler::SharedLabels::new(self);
+        let mut observations = Observations::read(self, query, &labels)?;
+        let mut search = Search::new(self, query, &observations)?;
+        // The history is several times as long as the compared periods, and can only make a difference less significant.
+        if !query.history.periods.is_empty() && !search.finds_nothing() {
+            drop(search);
+            observations.read_history(self, query, &labels)?;
+            search = Search::new(self, query, &observations)?;
+        }
+        let mut outcome = search.run()?;
         outcome
             .findings
             .sort_by(|one, other| other.effect.abs().total_cmp(&one.effect.abs()));

@@ -40,7 +40,10 @@ impl Filter {
     /// Returns the filter for the events that represent an order.
     #[must_use]
     pub fn orders() -> Self {
-        Self::Value(Field::OrderMark, Matcher::new(|_| true))
+        Self::Value(
+            Field::OrderMark,
+            Matcher::new(|_| true).with_key("any order"),
+        )
     }
 
     /// Returns the filter for orders and other events with positive revenue.
@@ -99,8 +102,7 @@ impl<'a> OrderReader<'a> {
             self.searches += 1;
             self.source
                 .scan
-                .view
-                .for_each_sale(*range, self.source.scan.rows, &mut |sale| {
+                .for_each_sale(range.0..range.1, &mut |sale| {
                     let origin = sale
                         .origin
                         .filter(|origin| !sale.is_refund && event_times.contains(&origin.time.0));

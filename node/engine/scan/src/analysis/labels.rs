@@ -59,6 +59,12 @@ pub(super) struct Labels<'a, L> {
     numbers: Mutex<HashMap<L, u32>>,
 }
 
+fn by_number<L>(numbers: HashMap<L, u32>) -> Vec<L> {
+    let mut labels = Vec::from_iter(numbers);
+    labels.sort_unstable_by_key(|(_, number)| *number);
+    labels.into_iter().map(|(label, _)| label).collect()
+}
+
 impl<'a, L: Hash + Eq> Labels<'a, L> {
     pub(super) fn new(analyzer: &'a Analyzer<'a>) -> Self {
         Self {
@@ -96,15 +102,26 @@ impl<'a, L: Hash + Eq> Labels<'a, L> {
         *number
     }
 
+    /// Returns the labels so far, in the order of their numbers.
+    pub(super) fn to_list(&self) -> Vec<L>
+    where
+        L: Clone,
+    {
+        by_number(
+            self.numbers
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .clone(),
+        )
+    }
+
     /// Returns the labels in the order of their numbers.
     pub(super) fn into_list(self) -> Vec<L> {
-        let mut labels = Vec::from_iter(
+        by_number(
             self.numbers
                 .into_inner()
                 .unwrap_or_else(PoisonError::into_inner),
-        );
-        labels.sort_unstable_by_key(|(_, number)| *number);
-        labels.into_iter().map(|(label, _)| label).collect()
+        )
     }
 
     /// Replaces the keys of rows with their labels. The order is arbitrary.

@@ -15,12 +15,7 @@ use super::{
     visit::{ALL_TIME, VisitEvent, VisitKey},
     window::Window,
 };
-use crate::{
-    Filter, ScanError,
-    groups::GroupList,
-    visit_index::{IndexedVisit, VisitIndex},
-    windows::BlockForm,
-};
+use crate::{Filter, ScanError, groups::GroupList, visit_index::VisitIndex, windows::BlockForm};
 
 /// The cohorts to count.
 pub struct CohortQuery<'a> {
@@ -189,37 +184,35 @@ impl Analyzer<'_> {
         labels: &Labels<'_, String>,
     ) -> Result<WindowRecords<CohortVisit>, ScanError> {
         let (links, zone) = (self.user_links()?, self.source.scan.view.zone());
-        let index = VisitIndex::load(self.source.scan, &links, || Ok(people.clone()))?;
+        let index = VisitIndex::load(self.source.scan, |filter| {
+            people
+                .iter()
+                .for_each(|person| filter.add_person(*person, &links));
+            Ok(())
+        })?;
         let grouping = query
             .grouping
             .as_ref()
             .filter(|_| query.groups_by_first_visit);
-        let mut records = WindowRecords::new();
+        let (mut records, mut visits) = (WindowRecords::new(), Vec::new());
         people.retain(|&person| {
             let (mut first, mut may_have_bought) = (None, query.is_by_order);
             for visitor in links.visitors_of(person).chain([person]) {
-                index.for_each_visit(visitor, |visit, source| {
+                index.find_visits(&[visitor], &mut visits);
+                for &(visit, source) in &visits {
                     let run = visit.run();
                     let first_visit_end_ms = || zone.hour_of(UnixMillis(run.0)).0 + DAY_MS;
                     if run.1 >= query.period.start && first_visit_end_ms() > query.period.start {
-                        return;
+                        continue;
                     }
                     may_have_bought = true;
                     let is_own = links.user_at(visitor, run).unwrap_or(visitor) == person
                         || links.users_during(visitor, run).any(|user| user == person);
-                    let found = (
-                        run.0,
-                        visitor,
-                        visit.has(IndexedVisit::CONTINUES_RUN),
-                        source,
-                    );
-                    if is_own
-                        && visit.has(IndexedVisit::ATTENDED)
-                        && first.is_none_or(|first| found < first)
-                    {
+                    let found = (run.0, visitor, visit.continues_run(), source);
+                    if is_own && visit.is_attended() && first.is_none_or(|first| found < first) {
                         first = Some(found);
                     }
-                });
+                }
             }
             let Some((start_ms, visitor, _, source)) = first else {
                 return may_have_bought;

@@ -28,8 +28,7 @@ pub(super) struct Window<'a> {
     pub(super) visits: &'a SiteVisits,
     /// Whether unlisted events affect the result.
     pub(super) is_in_period: bool,
-    /// Whether the analysis lists the events of visits. It is true unless a reader clears it.
-    pub(super) needs_times: bool,
+
     /// The number of skipped visits that have only engagement events.
     pub(super) empty_visits: u64,
     /// A query with all registered fields and measures, which determines the columns to decompress. Its filter is the prefilter.
@@ -50,7 +49,7 @@ impl<'a> Window<'a> {
             analyzer,
             visits,
             is_in_period: false,
-            needs_times: true,
+
             empty_visits: 0,
             needs,
             bins: 0..BINS,
@@ -69,7 +68,7 @@ impl<'a> Window<'a> {
 
     /// Returns the form of blocks that has all required values.
     pub(super) fn block_form(&self) -> BlockForm {
-        if self.needs.needs_descriptions() {
+        if self.needs.description().is_some() {
             BlockForm::Hours
         } else {
             BlockForm::Joined
@@ -121,9 +120,7 @@ impl<'a> Window<'a> {
         mut each: impl FnMut(&Visit<'_, 'a>) -> Result<(), ScanError>,
     ) -> Result<(), ScanError> {
         let mut columns = self.needs.columns(&self.visits.range, true);
-        if self.needs_times {
-            columns.add_times();
-        }
+        columns.add_times();
         let needs = |predicate: fn(&Field) -> bool| self.needs.group_by.iter().any(predicate);
         let (with_entry, with_exit) = (
             needs(Field::is_entry_or_exit_field),

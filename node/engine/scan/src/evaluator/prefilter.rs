@@ -181,7 +181,8 @@ impl Prefilter<'_, '_> {
     }
 }
 
-/// Finds the segments that have a matching event. The events of a segment are consecutive in the block.
+/// Finds the segments that have a matching event. The events of a segment are consecutive in the block. A match in a gap
+/// between segments makes the next one a candidate, which only costs time.
 fn segments_with_match(
     segments: &[BlockSegment],
     block: u32,

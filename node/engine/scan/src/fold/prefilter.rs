@@ -14,7 +14,7 @@ impl ScanFold<'_> {
         };
         let mut columns = self.query.columns(
             &block.span(),
-            block.joined_checksum().is_none() || self.goals.has_page_goal(),
+            !block.is_joined() || self.goals.has_page_goal(),
         );
         if self.with_users
             && self.needs_events
@@ -28,9 +28,8 @@ impl ScanFold<'_> {
         }
         block.unpack(&columns).map_err(row_error_for(block))?;
         let is_first_source = |field: &Field| *field == Field::History(HistoryField::FirstSource);
-        self.tallies.lacks_values |= self.visits.lacks_first_sources
-            && (self.query.group_by.iter().any(is_first_source)
-                || self.query.filter.uses_field(is_first_source));
+        self.tallies.lacks_values |=
+            self.visits.lacks_first_sources && self.query.uses_field(is_first_source);
         // Other fields show their folded values as a row.
         self.tallies.lacks_values |= self
             .query

@@ -15,7 +15,7 @@ const LINK_BYTES: usize = 90;
 #[derive(Debug)]
 pub(crate) struct AllLinks {
     /// The version of the ledger.
-    version: LogIndex,
+    pub(super) version: LogIndex,
     /// Sorted by visitor.
     links: Vec<Link>,
     pub(super) table: LinkTable,

@@ -126,8 +126,8 @@ fn a_damaged_hour_is_not_joined_and_does_not_affect_the_others() {
     site.join_days(usize::MAX);
     assert_eq!(
         site.joined_rows().len(),
-        3,
-        "a directory and a block on each side"
+        1 + 2 * 6,
+        "a directory, and a block with its supplements on each side"
     );
     assert_eq!(text(&scan(&site, &cache(), &query, 64 << 20).0), expected);
     Scan::new(&by_pages([0, 24]))
@@ -196,6 +196,20 @@ fn scans_with_one_filter_share_the_visits_that_it_selects() {
         (from("0", &[]), false),
         (from("0", &[Dimension::Country]), true),
         (from("0", &[Dimension::ExitPage]), false),
+        (from("0", &[Dimension::Page]), false),
+        (
+            ScanQuery {
+                filter: Filter::All(vec![
+                    from("0", &[]).filter,
+                    Filter::Value(
+                        Field::Dimension(Dimension::Page),
+                        Matcher::new(|it| it == "/later"),
+                    ),
+                ]),
+                ..from("0", &[])
+            },
+            false,
+        ),
         (from("1", &[Dimension::Country]), false),
     ];
     let expected = queries

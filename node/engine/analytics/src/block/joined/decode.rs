@@ -8,7 +8,9 @@ use bytes::Bytes;
 use ringtail_proto::{HourStart, Text};
 use serde::de::DeserializeOwned;
 
-use super::layout::{Header, PartialRun, Section, StoredTexts, decode_flags, section_of};
+use super::layout::{
+    DESCRIPTION_SECTIONS, Header, PartialRun, Section, StoredTexts, decode_flags, section_of,
+};
 use crate::{
     RowError, ValueId,
     block::{BlockSegment, BlockValues, ColumnSet, Details, VisitBlock, visit_block::NO_ORIGIN},
@@ -24,11 +26,12 @@ use crate::{
 };
 
 /// The compressed sections of a block.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(in crate::block) struct JoinedRow {
     sections: Sections,
     header: Header,
-    pub(in crate::block) checksum: u64,
+    /// `None` if the block has only some of the row's segments.
+    pub(in crate::block) checksum: Option<u64>,
 }
 
 /// The dictionary of joined hours. The details and the pages are decompressed together with their columns.
@@ -49,11 +52,10 @@ struct Texts {
 
 impl Texts {
     fn get(&self, id: ValueId) -> Option<&str> {
-        Some(text_at(
-            &self.text,
-            &self.ends,
-            id.checked_sub(self.first_id)?,
-        ))
+        let number = id
+            .checked_sub(self.first_id)
+            .filter(|it| (*it as usize) < self.ends.len())?;
+        Some(text_at(&self.text, &self.ends, number))
     }
 }
 
@@ -71,9 +73,19 @@ impl JoinedDictionary {
 }
 
 /// Wraps a row, which is decompressed when a query needs it.
-pub(super) fn decode(row: &Bytes, checksum: u64) -> Result<VisitBlock, RowError> {
-    let sections = Sections::read(row)?;
-    let header: Header = read(&sections, Section::Header)?;
+/// The row of a description replaces the details of its events.
+pub(super) fn decode(
+    row: &Bytes,
+    checksum: u64,
+    description: Option<&Bytes>,
+) -> Result<VisitBlock, RowError> {
+    let mut sections = Sections::read(row)?;
+    let mut header: Header = read(&sections, Section::Header)?;
+    if let Some(description) = description.map(Sections::read).transpose()? {
+        header.details = postcard::from_bytes(&description.unpack(DESCRIPTION_SECTIONS.len())?)
+            .map_err(damaged)?;
+        sections.replace(&DESCRIPTION_SECTIONS, description);
+    }
     let (first, last) = header
         .hours
         .first()
@@ -87,7 +99,7 @@ pub(super) fn decode(row: &Bytes, checksum: u64) -> Result<VisitBlock, RowError>
         joined: Some(JoinedRow {
             sections,
             header,
-            checksum,
+            checksum: Some(checksum),
         }),
         ..VisitBlock::default()
     })
@@ -249,6 +261,32 @@ impl JoinedRow {
 }
 
 impl VisitBlock {
+    /// Returns a joined block with only the segments of its [selection](Self::select), given the position of each one's first event.
+    #[must_use]
+    pub fn narrowed(&self, selection: &Self, first_events: &[u32]) -> Option<Self> {
+        let segments = selection
+            .segments()
+            .iter()
+            .zip(first_events)
+            .map(|(it, &first)| BlockSegment {
+                events: (first, first + it.positions().len() as u32),
+                ..*it
+            });
+        Some(Self {
+            joined: Some(JoinedRow {
+                checksum: None,
+                ..self.joined.clone()?
+            }),
+            hour: self.hour,
+            last_hour: self.last_hour,
+            run_span: self.run_span,
+            events: self.events,
+            segments: Vec::from_iter(segments).into(),
+            unlisted: selection.unlisted.clone(),
+            ..Self::default()
+        })
+    }
+
     /// Returns a block with some segments of a decompressed joined block, given their indexes in order. It has only the kinds of
     /// their events, and the dictionary of their attributes.
     #[must_use]

@@ -66,6 +66,22 @@ impl<'a> TextsWriter<'a> {
         rows.iter().map(|row| row.map(|id| self.add(id))).collect()
     }
 
+    fn add_details(&mut self) -> Vec<StoredDetails> {
+        let details = self
+            .from
+            .all_details()
+            .unwrap_or_default()
+            .iter()
+            .map(|details| {
+                let values = details
+                    .values
+                    .iter()
+                    .map(|it| (it.kind.0, self.add(it.key), self.add(it.value)));
+                (values.collect(), details.revenue)
+            });
+        details.collect()
+    }
+
     /// Returns a section with the strings and the tables that refer to them.
     fn finish(&self, tables: impl serde::Serialize) -> Vec<u8> {
         let (lens, text) = (
@@ -78,7 +94,8 @@ impl<'a> TextsWriter<'a> {
 }
 
 /// Encodes the result of an [`ExcerptWriter`](crate::block::ExcerptWriter). Equal hours give equal bytes.
-pub(super) fn encode(block: &VisitBlock) -> Bytes {
+/// Also returns the number of its strings.
+pub(super) fn encode(block: &VisitBlock) -> (Bytes, ValueId) {
     let Some(BlockValues::FromRow(values)) = block.values() else {
         unreachable!("an excerpt has a packed dictionary");
     };
@@ -98,18 +115,7 @@ pub(super) fn encode(block: &VisitBlock) -> Bytes {
     let attribute_values = texts.finish(tables);
 
     let mut texts = TextsWriter::new(values, texts.next_id());
-    let details = values
-        .all_details()
-        .unwrap_or_default()
-        .iter()
-        .map(|details| {
-            let values = details
-                .values
-                .iter()
-                .map(|it| (it.kind.0, texts.add(it.key), texts.add(it.value)));
-            (values.collect(), details.revenue)
-        });
-    let details: Vec<StoredDetails> = details.collect();
+    let details = texts.add_details();
     let detail_values = texts.finish(&details);
 
     // Sorted paths compress better.
@@ -160,12 +166,35 @@ pub(super) fn encode(block: &VisitBlock) -> Bytes {
                 if column == EventColumn::Kind {
                     return encode_two_bit(&numbers);
                 }
-                let mut writer = ColumnWriter::default();
-                writer.push(numbers.iter().map(|number| u64::from(*number)));
-                writer.0
+                encode_column(&numbers)
             }),
     );
+    (
+        pack_sections(&sections, COMPRESSION_LEVEL).into(),
+        texts.next_id(),
+    )
+}
+
+/// Encodes the row of a description, whose strings are numbered from `first_id`.
+pub(super) fn encode_description(
+    values: &PackedValues,
+    column: &[u32],
+    first_id: ValueId,
+) -> Bytes {
+    let mut texts = TextsWriter::new(values, first_id);
+    let details = texts.add_details();
+    let sections = [
+        texts.finish(&details),
+        encode_column(column),
+        pack_plain(&(details.len() as u32)),
+    ];
     pack_sections(&sections, COMPRESSION_LEVEL).into()
+}
+
+fn encode_column(numbers: &[u32]) -> Vec<u8> {
+    let mut writer = ColumnWriter::default();
+    writer.push(numbers.iter().map(|number| u64::from(*number)));
+    writer.0
 }
 
 /// Returns the sections from the visitors to the partial runs.

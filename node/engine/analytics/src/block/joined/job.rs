@@ -7,27 +7,23 @@ use ringtail_proto::{HourStart, RowReadError, RowReader, RowWrite, SiteRow};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
-    directory::{DIRECTORY_CODE, JoinedDay, JoinedHours},
-    encode::encode,
+    directory::{DIRECTORY_CODE, JoinedDay},
+    writer::join,
 };
 use crate::{
     Dimension, DimensionRollup, SiteHeader, Zone,
-    block::{Excerpt, ExcerptWriter, VisitBlock},
     cell::{Span, day_of, first_hour, month_of},
 };
 
-/// The decompressed size of hours at which a block ends, however few events it has.
-const HOURS_BYTES_MAX: usize = 48 << 20;
-/// The size of strings at which a block ends. A query holds three blocks at a time.
-const TEXT_BYTES_MAX: usize = 2 << 20;
-
-/// The sizes that decide which hours are joined. They do not affect any result.
+/// The limits on what is joined. They do not affect any result.
 #[derive(Clone, Copy, Debug)]
 pub struct JoinLimits {
     /// A day with fewer events is not worth the space.
     pub day_events_min: u64,
     /// The number of events at which a block ends. A call to [`join_days`] also stops after this many.
     pub block_events: usize,
+    /// Whether the lists of visitors and the descriptions are stored too, which requires feature level 14.
+    pub with_supplements: bool,
 }
 
 impl Default for JoinLimits {
@@ -35,6 +31,7 @@ impl Default for JoinLimits {
         Self {
             day_events_min: 200,
             block_events: 200_000,
+            with_supplements: true,
         }
     }
 }
@@ -50,6 +47,7 @@ pub fn join_days(
 ) -> Result<Vec<RowWrite>, RowReadError> {
     let (zone, mut writes, mut events) = (&header.zone, Vec::new(), 0);
     let mut read_error = None;
+    let done_mark = [1 + u8::from(limits.with_supplements)];
     // The rows of an expired day can change without a removal of its rollups.
     let stored = header.expired_before..header.hot_from.unwrap_or(header.expired_before);
     for month in periods(rows, zone, stored.clone(), month_of)?
@@ -57,41 +55,25 @@ pub fn join_days(
         .rev()
     {
         let done_row = SiteRow::MonthRollup(month.start, DIRECTORY_CODE);
-        if rows.get(done_row)?.is_some() {
+        if rows
+            .get(done_row)?
+            .is_some_and(|mark| *mark >= *done_mark.as_slice())
+        {
             continue;
         }
-        'days: for day in periods(
+        for day in periods(
             rows,
             zone,
             month.start.max(stored.start)..month.end.min(stored.end),
             day_of,
         )? {
-            let mut directory = JoinedDay::load(rows, day.start)?;
-            if directory.done_until_ms >= day.end.0
-                || day.start < stored.start
-                || !is_due(rows, day, limits)?
-            {
+            if day.start < stored.start {
                 continue;
             }
-            let earlier_writes = writes.len();
-            while directory.done_until_ms < day.end.0 && events < limits.block_events {
-                let joined =
-                    match join(rows, zone, directory.done_until_ms..day.end.0, Some(limits)) {
-                        Ok(joined) => joined,
-                        Err(error) => {
-                            writes.truncate(earlier_writes);
-                            read_error = Some(error);
-                            continue 'days;
-                        }
-                    };
-                directory.done_until_ms = joined.end_ms;
-                events += joined.events;
-                directory.parts.extend(joined.finish(day, &mut writes));
+            match join_day(rows, zone, day, limits, &mut events) {
+                Ok(of_day) => writes.extend(of_day),
+                Err(error) => read_error = Some(error),
             }
-            writes.push(RowWrite {
-                row: SiteRow::DayRollup(day.start, DIRECTORY_CODE),
-                value: Some(directory.encode()),
-            });
             if events >= limits.block_events {
                 return Ok(writes);
             }
@@ -103,13 +85,58 @@ pub fn join_days(
         {
             writes.push(RowWrite {
                 row: done_row,
-                value: Some(Bytes::from_static(&[1])),
+                value: Some(Bytes::copy_from_slice(&done_mark)),
             });
         }
     }
     read_error
         .filter(|_| writes.is_empty())
         .map_or(Ok(writes), Err)
+}
+
+/// Returns the next writes of a day. It adds the events that it reads to `events`, and stops when those fill a block.
+fn join_day(
+    rows: &dyn RowReader,
+    zone: &Zone,
+    day: Span,
+    limits: JoinLimits,
+    events: &mut usize,
+) -> Result<Vec<RowWrite>, RowReadError> {
+    let (mut directory, mut writes) = (JoinedDay::load(rows, day.start)?, Vec::new());
+    let before = directory.encode();
+    for part in std::mem::take(&mut directory.parts) {
+        if limits.with_supplements && !part.has_supplements() && *events < limits.block_events {
+            let joined = join(rows, zone, part.range, None, true)?;
+            *events += joined.events;
+            directory.parts.extend(joined.finish(day, &mut writes));
+        } else {
+            directory.parts.push(part);
+        }
+    }
+    while directory.done_until_ms < day.end.0
+        && *events < limits.block_events
+        && is_due(rows, day, limits)?
+    {
+        let hours = directory.done_until_ms..day.end.0;
+        let joined = join(
+            rows,
+            zone,
+            hours,
+            Some(limits.block_events),
+            limits.with_supplements,
+        )?;
+        directory.done_until_ms = joined.end_ms;
+        *events += joined.events;
+        directory.parts.extend(joined.finish(day, &mut writes));
+    }
+    let after = directory.encode();
+    if after != before {
+        writes.push(RowWrite {
+            row: SiteRow::DayRollup(day.start, DIRECTORY_CODE),
+            value: Some(after),
+        });
+    }
+    Ok(writes)
 }
 
 /// Returns the writes that remove those joined days of a month that differ from their hours.
@@ -132,14 +159,19 @@ pub(crate) fn check_joined_days(
         }
         let mut directory = JoinedDay::load(rows, day.start)?;
         for part in std::mem::take(&mut directory.parts) {
-            directory
-                .parts
-                .extend(join(rows, zone, part.range, None)?.finish(day, &mut Vec::new()));
+            directory.parts.extend(
+                join(rows, zone, part.range.clone(), None, part.has_supplements())?
+                    .finish(day, &mut Vec::new()),
+            );
         }
         expected.push((first, xxh3_64(&directory.encode())));
-        for excerpt in Excerpt::ALL {
-            expected.extend(directory.parts.iter().filter_map(|part| part.row(excerpt)));
-        }
+        expected.extend(
+            directory
+                .parts
+                .iter()
+                .flat_map(|part| part.rows().flatten()),
+        );
+        expected.sort_unstable();
         if stored != expected {
             removed.extend(stored.into_iter().map(|(row, _)| row));
         }
@@ -174,87 +206,4 @@ fn is_due(rows: &dyn RowReader, day: Span, limits: JoinLimits) -> Result<bool, R
     let total = rows.get(SiteRow::DayRollup(day.start, Dimension::Total.code()))?;
     let total = total.and_then(|bytes| DimensionRollup::decode(&bytes, Dimension::Total).ok());
     Ok(total.is_some_and(|it| it.table.sum().events >= limits.day_events_min))
-}
-
-/// Builds the blocks of consecutive hours.
-struct JoinedHoursWriter {
-    writers: [ExcerptWriter; Excerpt::ALL.len()],
-    /// The hours in the writers.
-    range: Option<Range<i64>>,
-    /// The time from which joining continues. It is after an hour that cannot be joined.
-    end_ms: i64,
-    /// The number of events that were read.
-    events: usize,
-}
-
-/// Joins the hours of a range, until one cannot be joined or the block reaches its limits.
-fn join(
-    rows: &dyn RowReader,
-    zone: &Zone,
-    range: Range<i64>,
-    limits: Option<JoinLimits>,
-) -> Result<JoinedHoursWriter, RowReadError> {
-    let mut joined = JoinedHoursWriter {
-        writers: Excerpt::ALL.map(ExcerptWriter::new),
-        range: None,
-        end_ms: range.end,
-        events: 0,
-    };
-    let ([first, last], mut hours_bytes) = (
-        [range.start, range.end - 1].map(|ms| SiteRow::Rows(HourStart(ms))),
-        0,
-    );
-    rows.range(first, last, &mut |row, bytes| {
-        let SiteRow::Rows(start) = row else {
-            return ControlFlow::Continue(());
-        };
-        let end_ms = zone.hour_end(start).0;
-        let hour = VisitBlock::decode(&bytes)
-            .ok()
-            .inspect(|hour| joined.events += hour.events);
-        // Damage and folded values must affect only the reports that read their hour. Readers take the range of a block
-        // from its segments, so empty hours are left out too.
-        let hour = hour.filter(|hour| {
-            (hour.hour, hour.span().end) == (start, end_ms)
-                && hour.segment_count() > 0
-                && joined.writers.iter().all(|it| it.accepts(hour))
-                && matches!(hour.has_folded_values(), Ok(false))
-        });
-        if let Some(hour) = hour {
-            for writer in &mut joined.writers {
-                writer.add(&hour).expect("the hour is decompressed");
-            }
-            joined.range.get_or_insert(start.0..end_ms).end = end_ms;
-            hours_bytes += hour.memory_bytes();
-            let is_small = hours_bytes < HOURS_BYTES_MAX
-                && joined
-                    .writers
-                    .iter()
-                    .all(|it| it.text_bytes() < TEXT_BYTES_MAX);
-            if limits.is_none_or(|it| is_small && joined.events < it.block_events) {
-                return ControlFlow::Continue(());
-            }
-        }
-        joined.end_ms = end_ms;
-        ControlFlow::Break(())
-    })?;
-    Ok(joined)
-}
-
-impl JoinedHoursWriter {
-    /// Adds the writes of the rows, and returns their entry for the directory.
-    fn finish(self, day: Span, writes: &mut Vec<RowWrite>) -> Option<JoinedHours> {
-        let values = self
-            .writers
-            .map(|writer| writer.finish().as_ref().map(encode));
-        let part = JoinedHours {
-            day: day.start,
-            range: self.range?,
-            checksums: values.each_ref().map(|value| value.as_deref().map(xxh3_64)),
-        };
-        for (excerpt, value) in Excerpt::ALL.into_iter().zip(values) {
-            writes.extend(part.row(excerpt).map(|(row, _)| RowWrite { row, value }));
-        }
-        Some(part)
-    }
 }

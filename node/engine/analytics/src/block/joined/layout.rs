@@ -36,8 +36,14 @@ pub(super) const fn section_of(column: EventColumn) -> usize {
     Section::PageValues as usize + 1 + column as usize
 }
 
+/// The sections of the visits that the row of a description replaces. A last section has the number of its details.
+pub(super) const DESCRIPTION_SECTIONS: [usize; 2] = [
+    Section::DetailValues as usize,
+    section_of(EventColumn::Details),
+];
+
 /// The facts that a scan needs before it decompresses a block.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Header {
     /// The start of each hour and its number of segments, in the order of the segments.
     pub(super) hours: Vec<(i64, u32)>,

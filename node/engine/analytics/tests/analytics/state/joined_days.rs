@@ -39,13 +39,41 @@ fn joined(page: &str, block_events: usize) -> TestSite {
 }
 
 #[test]
-fn rows_match_the_golden_file() {
-    let rows = joined("/", usize::MAX).joined_rows();
-    assert_eq!(rows.len(), 4, "a directory and three excerpts");
-    let rows = rows
-        .iter()
-        .flat_map(|(row, value)| [format!("{row:?}").as_bytes(), value].concat());
-    check("joined_day_v1.bin", &Vec::from_iter(rows));
+fn rows_match_the_golden_files() {
+    let bytes = |site: &TestSite, count: usize| {
+        let rows = site.joined_rows();
+        assert_eq!(rows.len(), count);
+        Vec::from_iter(
+            rows.iter()
+                .flat_map(|(row, value)| [format!("{row:?}").as_bytes(), value].concat()),
+        )
+    };
+    let mut site = site("/");
+    site.join_days_without_supplements(usize::MAX);
+    check("joined_day_v1.bin", &bytes(&site, 4));
+    site.join_days(usize::MAX);
+    check("joined_supplements_v1.bin", &bytes(&site, 9));
+}
+
+#[test]
+fn days_of_level_13_get_their_supplements_step_by_step() {
+    let mut site = site("/");
+    site.join_days_without_supplements(1);
+    let (header, limits) = (
+        SiteHeader::load(&site.rows).unwrap().unwrap(),
+        JoinLimits {
+            block_events: 1,
+            ..JoinLimits::default()
+        },
+    );
+    for _ in 0..4 {
+        assert_eq!(site.rollup_corrections(), []);
+        let before = site.joined_rows().len();
+        site.write(join_days(&site.rows, &header, limits).unwrap());
+        assert_eq!(site.joined_rows().len(), before + 5);
+    }
+    site.join_days(1);
+    assert!(site.rows == joined("/", 1).rows);
 }
 
 #[test]
@@ -73,6 +101,7 @@ fn a_step_joins_one_block_and_skips_small_days() {
                 JoinLimits {
                     day_events_min,
                     block_events: 1,
+                    with_supplements: true,
                 },
             )
             .unwrap(),

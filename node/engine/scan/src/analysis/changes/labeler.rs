@@ -34,19 +34,17 @@ impl<'a> SharedLabels<'a> {
         }
     }
 
-    pub(super) fn finish(self) -> Facets {
-        let (numbers, pages) = self
-            .numbers
-            .into_inner()
-            .unwrap_or_else(PoisonError::into_inner);
+    /// Returns the segments of the visits so far.
+    pub(super) fn facets(&self) -> Facets {
+        let (numbers, pages) = &*self.numbers.lock().unwrap_or_else(PoisonError::into_inner);
         let mut combinations = vec![[0; 3]; numbers.len()];
-        for (labels, number) in numbers {
+        for (&labels, &number) in numbers {
             if let Some(combination) = combinations.get_mut(number as usize) {
                 *combination = labels;
             }
         }
         Facets::new(
-            self.profiles.into_list(),
+            self.profiles.to_list(),
             &combinations,
             &Vec::from_iter(pages.iter()),
         )

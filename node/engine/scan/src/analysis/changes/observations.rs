@@ -67,12 +67,13 @@ pub(super) fn add_at(sums: &mut Vec<Moments>, index: usize, moments: Moments) {
 }
 
 impl Observations {
+    /// Reads the compared periods.
     pub(super) fn read(
         analyzer: &Analyzer<'_>,
         query: &ChangeQuery<'_>,
+        labels: &SharedLabels<'_>,
     ) -> Result<Self, ScanError> {
-        let (labels, shape) = (SharedLabels::new(analyzer), query.metric.shape);
-        let read = |period| PeriodVisits::read(analyzer, query, period, &labels);
+        let read = |period| PeriodVisits::read(analyzer, query, period, labels);
         let periods = [
             query.before.iter().map(read).collect::<Result<_, _>>()?,
             vec![read(&query.after)?],
@@ -91,41 +92,52 @@ impl Observations {
             .max_by_key(|(_, count)| **count)
             .map(|(code, _)| *code);
         let currency = query.currency.or(reporting).or(most_common);
-        let history = query.history.periods.iter().map(|period| {
-            let sum = |visits: &PeriodVisits| {
-                VisitSums::new(
-                    analyzer,
-                    std::slice::from_ref(visits),
-                    (shape, currency),
-                    |_| Weight::ONE,
-                )
-            };
-            // The history usually ends with the comparison period.
-            let sums = match query
-                .before
-                .iter()
-                .zip(&periods[0])
-                .find(|(known, _)| known.range == period.range)
-            {
-                Some((_, visits)) => sum(visits)?,
-                None => sum(&read(period)?)?,
-            };
-            analyzer.track_memory(
-                (sums.by_combination.len() + 2 * sums.by_page.len()) * size_of::<Moments>(),
-            );
-            Ok(sums)
-        });
         Ok(Self {
-            history: history.collect::<Result<_, ScanError>>()?,
+            history: Vec::new(),
             periods,
-            facets: labels.finish(),
-            shape,
+            facets: labels.facets(),
+            shape: query.metric.shape,
             other_currencies: counts
                 .into_keys()
                 .filter(|code| query.currency.is_none() && Some(*code) != currency)
                 .collect(),
             currency,
         })
+    }
+
+    /// Adds the periods of the history.
+    pub(super) fn read_history(
+        &mut self,
+        analyzer: &Analyzer<'_>,
+        query: &ChangeQuery<'_>,
+        labels: &SharedLabels<'_>,
+    ) -> Result<(), ScanError> {
+        let sum = |visits: &PeriodVisits| {
+            VisitSums::new(
+                analyzer,
+                std::slice::from_ref(visits),
+                (self.shape, self.currency),
+                |_| Weight::ONE,
+            )
+        };
+        for period in &query.history.periods {
+            // The history usually ends with the comparison period.
+            let sums = match query
+                .before
+                .iter()
+                .zip(&self.periods[0])
+                .find(|(known, _)| known.range == period.range)
+            {
+                Some((_, visits)) => sum(visits)?,
+                None => sum(&PeriodVisits::read(analyzer, query, period, labels)?)?,
+            };
+            analyzer.track_memory(
+                (sums.by_combination.len() + 2 * sums.by_page.len()) * size_of::<Moments>(),
+            );
+            self.history.push(sums);
+        }
+        self.facets = labels.facets();
+        Ok(())
     }
 
     /// Returns the numbers that a report shows for a segment, or for all visits.

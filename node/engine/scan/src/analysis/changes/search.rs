@@ -102,15 +102,36 @@ impl<'a> Search<'a> {
         Ok(search)
     }
 
-    pub(super) fn run(mut self) -> Result<Outcome<'a>, ScanError> {
+    /// Returns true if chance explains the difference of the total and that of every segment.
+    pub(super) fn finds_nothing(&self) -> bool {
+        !self.is_significant()
+            && self
+                .candidates(&[Quantity::Visitors, Quantity::Purchases, Quantity::Value])
+                .next()
+                .is_none()
+    }
+
+    fn is_significant(&self) -> bool {
         let variance: f64 = self
             .totals()
             .iter()
             .map(|total| total.metric_variance(self.is_ratio))
             .sum();
-        let difference = self.difference(self.totals());
-        let is_significant =
-            difference.powi(2) > SINGLE_TEST_DEVIANCE * variance.max(self.ordinary_variance());
+        self.difference(self.totals()).powi(2)
+            > SINGLE_TEST_DEVIANCE * variance.max(self.ordinary_variance())
+    }
+
+    fn candidates(&self, quantities: &[Quantity]) -> impl Iterator<Item = Finding<'a>> {
+        let segments = self.observations.facets.segments.iter();
+        segments.flat_map(move |segment| {
+            quantities
+                .iter()
+                .filter_map(move |it| self.test(segment, *it))
+        })
+    }
+
+    pub(super) fn run(mut self) -> Result<Outcome<'a>, ScanError> {
+        let (difference, is_significant) = (self.difference(self.totals()), self.is_significant());
         self.remove_causes(&[Quantity::Visitors])?;
         let mut volume_effect = self
             .findings
@@ -167,14 +188,10 @@ impl<'a> Search<'a> {
     /// Repeatedly finds the best segment and reweights it.
     fn remove_causes(&mut self, quantities: &[Quantity]) -> Result<(), ScanError> {
         for _ in 0..ROUNDS_MAX {
-            let tests = self
-                .observations
-                .facets
-                .segments
-                .iter()
-                .flat_map(|segment| quantities.iter().map(move |it| (segment, *it)));
-            let findings = tests.filter_map(|(segment, quantity)| self.test(segment, quantity));
-            let Some(best) = findings.max_by(|one, other| one.score.total_cmp(&other.score)) else {
+            let Some(best) = self
+                .candidates(quantities)
+                .max_by(|one, other| one.score.total_cmp(&other.score))
+            else {
                 break;
             };
             for (weights, factor) in self.weights.iter_mut().zip(best.weights) {
@@ -206,8 +223,12 @@ impl<'a> Search<'a> {
         }
         let [all_before, all_after] = self.totals();
         let [before, after] = self.periods.each_ref().map(|period| period.of(segment));
-        // Most pages occur only in the history.
-        if [before, after] == [Moments::default(); 2] {
+        let all_visitors = all_before.visitors + all_after.visitors;
+        // Most pages are so small that not even their removal would have a large effect on a sum.
+        let is_small = !self.is_ratio
+            && before.value.abs() + after.value.abs() < self.effect_min
+            && before.visitors + after.visitors < METRIC_SHARE_MIN * all_visitors;
+        if is_small || [before, after] == [Moments::default(); 2] {
             return None;
         }
         let (rest_before, rest_after) = (all_before - before, all_after - after);
@@ -244,7 +265,6 @@ impl<'a> Search<'a> {
         ];
         let effect = self.difference([all_before, all_after]) - self.difference(adjusted);
         // Visitors who add nothing to the metric are removed too, because they would lower the rates of other segments.
-        let all_visitors = all_before.visitors + all_after.visitors;
         let removed_visitors = all_visitors - adjusted[0].visitors - adjusted[1].visitors;
         let is_large =
             effect.abs() > self.effect_min || removed_visitors > METRIC_SHARE_MIN * all_visitors;

@@ -365,6 +365,23 @@ impl TestSite {
 
     /// Writes the rollups that are due, and joins every finished day into blocks of about this many events.
     pub fn join_days(&mut self, block_events: usize) {
+        self.join_days_within(JoinLimits {
+            day_events_min: 0,
+            block_events,
+            with_supplements: true,
+        });
+    }
+
+    /// Like [`Self::join_days`], for a ring at feature level 13.
+    pub fn join_days_without_supplements(&mut self, block_events: usize) {
+        self.join_days_within(JoinLimits {
+            day_events_min: 0,
+            block_events,
+            with_supplements: false,
+        });
+    }
+
+    fn join_days_within(&mut self, limits: JoinLimits) {
         let Some(header) = SiteHeader::load(&self.rows).unwrap() else {
             return;
         };
@@ -380,15 +397,7 @@ impl TestSite {
             .unwrap(),
         );
         loop {
-            let writes = join_days(
-                &self.rows,
-                &header,
-                JoinLimits {
-                    day_events_min: 0,
-                    block_events,
-                },
-            )
-            .unwrap();
+            let writes = join_days(&self.rows, &header, limits).unwrap();
             if writes.is_empty() {
                 return;
             }
