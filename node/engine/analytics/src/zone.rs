@@ -132,8 +132,12 @@ impl Zone {
     /// Splits a range of Unix milliseconds into its parts in each local day.
     pub fn split_at_midnight(&self, mut range: Range<i64>) -> impl Iterator<Item = Range<i64>> {
         std::iter::from_fn(move || {
-            let end = (!range.is_empty())
-                .then(|| self.day_end(UnixMillis(range.start)).0.min(range.end))?;
+            let start = (!range.is_empty()).then_some(range.start)?;
+            // A clock that goes back across midnight returns to a day that has already ended.
+            let ends = [start, start.saturating_add(DAY_MS / 2)]
+                .into_iter()
+                .map(|at| self.day_end(UnixMillis(at)).0);
+            let end = ends.filter(|end| *end > start).fold(range.end, i64::min);
             Some(std::mem::replace(&mut range.start, end)..end)
         })
     }

@@ -11,7 +11,6 @@ use std::{
 
 use hashbrown::HashMap;
 use ringtail_analytics::{HOUR_MS, Sale, Zone};
-
 use ringtail_proto::{HourStart, UnixMillis};
 use ringtail_scan::{Field, OrderGroups};
 

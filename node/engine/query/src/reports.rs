@@ -42,7 +42,7 @@ const TOTALS_NOTE: &str = "the period is large, so goals, engaged visits and the
 /// Added when a filter on whole visits meets refunds of orders whose visits have expired.
 const EXPIRED_ORDERS_NOTE: &str = "for refunds of orders before expired_before, has_done sees only the order and not the other events of its visit";
 /// Added when stored visits lack some values.
-const FOLDED_NOTE: &str = "some hours had too many distinct values; their rarest ones are counted as (other), and filters do not see their text";
+pub(crate) const FOLDED_NOTE: &str = "some hours had too many distinct values; their rarest ones are counted as (other), and filters do not see their text";
 /// Added when a result has money in several currencies.
 const CURRENCIES_NOTE: &str = "revenue in several currencies is a list with one amount per currency; set a reporting currency to convert them";
 /// Added when a result has an amount outside the reporting currency.

@@ -12,7 +12,6 @@ mod changes;
 mod conversions;
 mod experiment;
 mod funnel;
-
 mod journeys;
 mod labels;
 mod matcher;
@@ -30,7 +29,6 @@ pub use changes::{Cause, ChangeExplanation, ChangeHistory, ChangeQuery, PeriodFi
 pub use conversions::RevenueTotals;
 pub use experiment::{ExperimentCounts, ExperimentQuery, VariantCounts};
 pub use funnel::{FUNNEL_STEPS_MAX, FunnelCell, FunnelCounts, FunnelQuery, StepCounts};
-
 pub use journeys::{JourneyCounts, JourneyQuery, NodeCounts};
 pub use labels::{Grouping, VisitStep};
 pub use metric::{Contribution, MetricPeriod, MetricShape, VisitMetric};

@@ -115,10 +115,13 @@ impl DerivedValues {
     }
 
     /// Drops values until their total size reaches `bytes`. It keeps those that a query still uses, because dropping them would
-    /// free nothing.
-    fn drop_unused(&self, bytes: usize) {
+    /// free nothing. Returns true if it dropped any.
+    fn drop_unused(&self, bytes: usize) -> bool {
         let bytes_left = Cell::new(bytes);
-        for cache in [&self.of_days, &self.of_history] {
+        for cache in [&self.of_days, &self.of_history]
+            .into_iter()
+            .take_while(|_| bytes_left.get() > 0)
+        {
             cache.retain(|_, (value, bytes)| {
                 let is_kept = bytes_left.get() == 0 || Arc::strong_count(value) > 1;
                 if !is_kept {
@@ -127,6 +130,7 @@ impl DerivedValues {
                 is_kept
             });
         }
+        bytes_left.get() < bytes
     }
 }
 
@@ -147,7 +151,9 @@ impl ScanCache {
         let budget = Arc::downgrade(&memory);
         memory.reclaim_with(move || {
             if let Some((cached, budget)) = cached.upgrade().zip(budget.upgrade()) {
-                cached.drop_unused(budget.used().saturating_sub(used_bytes_target(&budget)));
+                // A value frees less than its size if a query shares a part of it.
+                while cached.drop_unused(budget.used().saturating_sub(used_bytes_target(&budget))) {
+                }
             }
         });
         Self {
@@ -254,7 +260,7 @@ mod tests {
         for day in 0..20 {
             for key in [
                 DerivedKey::AllLinks(LinksVersion::At(LogIndex(day))),
-                DerivedKey::Sales(0, day),
+                DerivedKey::Sales(0, LogIndex(day)),
             ] {
                 cache
                     .derived(&(site, key), || Ok(()), || reserve(10_000))

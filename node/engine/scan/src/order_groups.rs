@@ -1,5 +1,4 @@
-//! The rows to which orders belong, from the events that represent them in their visits. Those of finished days are cached, so a
-//! report on a live site scans only today.
+//! Finds the report rows of each order from its event. The results for finished days are cached.
 
 use std::{ops::Range, sync::Arc};
 
@@ -12,7 +11,7 @@ use crate::{
     cache::{Derived, DerivedKey, ENTRY_BYTES},
 };
 
-/// The approximate memory of an order in one group, and of a group.
+/// The approximate memory of an order in one group, and of a group and its number without the texts.
 const MEMBER_BYTES: usize = 32;
 const GROUP_BYTES: usize = 200;
 /// The number of days that are scanned in parallel.
@@ -180,10 +179,15 @@ impl<'a> OrderGroups<'a> {
         };
         let found = self.source.on_this_thread(|source| scan.run(source))?;
         let members = found.rows.iter().map(|row| row.order_marks.len()).sum();
+        let texts = found
+            .rows
+            .iter()
+            .flat_map(|row| row.values.iter().flatten());
+        let text_bytes: usize = texts.map(|text| text.as_str().len()).sum();
         let mut groups = DayGroups {
-            memory: self
-                .source
-                .reserve(ENTRY_BYTES + members * MEMBER_BYTES + found.rows.len() * GROUP_BYTES)?,
+            memory: self.source.reserve(
+                ENTRY_BYTES + members * MEMBER_BYTES + found.rows.len() * GROUP_BYTES + text_bytes,
+            )?,
             values: Vec::new(),
             first: IdMap::with_capacity_and_hasher(members, Default::default()),
             further: IdMap::default(),

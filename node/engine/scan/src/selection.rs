@@ -36,8 +36,8 @@ pub(crate) struct Selections<'a> {
     query: &'a ScanQuery,
     /// The key of the conditions on visits.
     filter: u128,
-    /// Whether the scan's prefilter depends on those alone.
-    can_select: bool,
+    /// Whether the filter and the groups use no field of events.
+    has_only_visit_fields: bool,
 }
 
 impl<'a> Selections<'a> {
@@ -49,7 +49,7 @@ impl<'a> Selections<'a> {
             source,
             query,
             filter: is_useful.then(|| of_visits.key())??,
-            can_select: of_events.is_everything()
+            has_only_visit_fields: of_events.is_everything()
                 && !query.group_by.iter().any(Field::is_event_field),
         })
     }
@@ -69,7 +69,10 @@ impl<'a> Selections<'a> {
             .map(|(_, checksum)| self.key(checksum));
         match key.and_then(|key| self.source.get_cached::<Selection>(key)) {
             None => load(),
-            Some(it) if self.can_select && self.query.columns(&joined.range, true).is_empty() => {
+            Some(it)
+                if self.has_only_visit_fields
+                    && self.query.columns(&joined.range, true).is_empty() =>
+            {
                 Ok(Some(Arc::clone(&it.block)))
             }
             Some(it) => Ok(load()?
@@ -83,7 +86,7 @@ impl<'a> Selections<'a> {
         let selected = passes.iter().filter(|it| **it != SegmentMatch::No).count();
         let Some(checksum) = block
             .joined_checksum()
-            .filter(|_| self.can_select && selected <= passes.len() / REDUCTION_MIN)
+            .filter(|_| self.has_only_visit_fields && selected <= passes.len() / REDUCTION_MIN)
         else {
             return;
         };

@@ -37,7 +37,7 @@ pub(crate) struct SiteVisits {
     pub(crate) people: Option<Arc<People>>,
     /// If this is set, scans sum revenue in the reporting currency.
     pub(crate) converter: Option<Arc<RevenueConverter>>,
-    /// Its blocks have moved to `blocks`.
+    /// Identifies the stored runs that have a newer version in memory. Its blocks were moved to `blocks`.
     hot: HotBlocks,
     /// For each block, the history of each segment.
     pub(crate) histories: Vec<Vec<ValueRef>>,
@@ -45,7 +45,7 @@ pub(crate) struct SiteVisits {
     pub(crate) lacks_first_sources: bool,
     /// The excerpts by day. They hold their own reservations.
     excerpts: Vec<(HourStart, Arc<DerivedBlocks>)>,
-    _memory: Reservation,
+    pub(crate) memory: Reservation,
 }
 
 impl SiteVisits {
@@ -63,7 +63,7 @@ impl SiteVisits {
             histories: Vec::new(),
             lacks_first_sources: false,
             excerpts: Vec::new(),
-            _memory: source.cache.memory.reservation(),
+            memory: source.cache.memory.reservation(),
         }
     }
 
@@ -82,7 +82,7 @@ impl SiteVisits {
         let first_stored = blocks.len();
         blocks.extend(plan.blocks);
         let mut visits = Self {
-            _memory: source.reserve(memory_bytes(&blocks))?,
+            memory: source.reserve(memory_bytes(&blocks))?,
             stored: first_stored..blocks.len(),
             blocks,
             near: plan.near,

@@ -63,8 +63,10 @@ impl ScanSource<'_> {
                     .cache
                     .memory
                     .child(self.limits.read_bytes_max.unwrap_or(usize::MAX));
-                // Millions of links can take longer than a request may. If a timeout stopped this, no later query would have them either.
-                let is_cancelled = || (self.is_cancelled)() && self.limits.read_bytes_max.is_some();
+                // A long query finishes loading even after a timeout, so that a retry finds the links in the cache.
+                let must_finish = self.limits.read_bytes_max.is_none()
+                    && matches!(version, LinksVersion::Since(_));
+                let is_cancelled = || (self.is_cancelled)() && !must_finish;
                 AllLinks::load(self.view, self.rows, &memory, &is_cancelled)
             })?;
             UserLinks::update(all, self.view, self.rows)

@@ -72,7 +72,7 @@ impl ScanSource<'_> {
         Ok(ControlFlow::Continue(()))
     }
 
-    /// Returns an excerpt of joined hours, or `None` if it is missing or too large. With a description, it must be that of the visits.
+    /// Returns an excerpt of joined hours, or `None` if it is missing or too large. A `description` requires [`Excerpt::Visits`].
     pub(crate) fn joined_block(
         &self,
         joined: &JoinedHours,

@@ -60,13 +60,12 @@ impl UserLinks {
         &self.all.merged
     }
 
-    #[inline]
     /// Returns the version of the ledger from which all links were read.
     pub(crate) fn base_version(&self) -> LogIndex {
         self.all.version
     }
 
-    /// Returns the visitors whose person, or whose person's other visitors, may have changed since that version.
+    /// Returns the visitors whose person, or whose person's other visitors, may have changed since [`Self::base_version`].
     pub(crate) fn changed_visitors(&self) -> IdSet<u64> {
         let (old, mut visitors, mut users) = (&self.all.table, IdSet::default(), IdSet::default());
         for (&visitor, user) in &self.changed.only_users {
@@ -79,6 +78,7 @@ impl UserLinks {
         visitors
     }
 
+    #[inline]
     fn table_of(&self, visitor: u64) -> &LinkTable {
         if self.changed.only_users.contains_key(&visitor) {
             &self.changed

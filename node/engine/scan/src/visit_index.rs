@@ -28,8 +28,6 @@ const STABLE_AFTER_MS: i64 = 6 * HOUR_MS;
 const PART_ENDS: [(i64, i64); 3] = [(32, 32), (1, 8), (0, 1)];
 /// The mean number of visits between two entries of a part's directory.
 const VISITS_PER_SLOT: usize = 4;
-/// The approximate memory of a source apart from its text.
-const SOURCE_BYTES: usize = 16;
 
 /// A visit, or events of one visitor that belong to no visit. Its source is `None` if that was folded into the remainder.
 pub(crate) type IndexedVisit<'a> = (VisitorEntry, Option<&'a str>);
@@ -79,8 +77,7 @@ impl IndexPart {
             directory.resize(slot_of(visit.owner, slots) + 1, position);
         }
         directory.resize(slots + 1, visits.len() as u32);
-        let texts = sources.bytes() + sources.iter().len() * SOURCE_BYTES;
-        memory.grow(ENTRY_BYTES + texts + size_of_val(directory.as_slice()))?;
+        memory.grow(ENTRY_BYTES + size_of_val(directory.as_slice()))?;
         Ok(Self {
             visits,
             directory,
@@ -99,6 +96,7 @@ impl IndexPart {
 /// The stored visits of a site.
 pub(crate) struct VisitIndex {
     parts: Vec<Arc<IndexPart>>,
+    /// Whether the index covers all visitors, and not only those of one query.
     pub(crate) has_everyone: bool,
 }
 

@@ -133,7 +133,7 @@ impl<'a> Scan<'a> {
                 .limit_ids(&ids_memory, source.limits.ids_bytes_max)
         })?;
         let tallies = idle.expect("the last fold has returned the tallies");
-        Ok(PartialRows::new(tallies, rows_memory, ids_memory))
+        PartialRows::new(tallies, rows_memory, ids_memory)
     }
 }
 

@@ -89,6 +89,9 @@ pub struct AnalysisMetadata {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub expired_before: Option<String>,
+    /// Hints for interpreting the numbers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }
 
 /// The length of a time bucket. Weeks start on Monday.

@@ -308,7 +308,7 @@ impl VisitBlock {
         self.joined.is_some()
     }
 
-    /// Returns the checksum of that row, if the block has all of its segments.
+    /// Returns the checksum of the joined row, or `None` if the block is not joined or was narrowed.
     #[must_use]
     pub fn joined_checksum(&self) -> Option<u64> {
         self.joined.as_ref()?.checksum

@@ -40,7 +40,7 @@ pub struct VisitorEntry {
     bits: u32,
 }
 
-// Rows store these bits.
+// These bits are part of the stored format and must not change.
 const HOUR_MASK: u32 = (1 << 5) - 1;
 const LACKS_SOURCE: u32 = 1 << 5;
 const LACKS_ORIGIN: u32 = 1 << 6;
@@ -85,7 +85,7 @@ impl VisitorEntry {
         (self.run_first_ms, self.run_first_ms + self.run_ms as i64)
     }
 
-    /// Returns whether an event makes a visit.
+    /// Returns whether the segment has an event that makes a visit.
     #[inline]
     pub const fn is_attended(&self) -> bool {
         self.bits & ATTENDED != 0

@@ -1,6 +1,6 @@
 //! The site, periods and filters that all analyses share, and the metadata of their responses.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use ringtail_analytics::TotalsCatalog;
 use ringtail_api_model::{
@@ -22,6 +22,7 @@ use crate::{
     filter::FilterParser,
     period::TimeRange,
     plan::QueryPlan,
+    reports::FOLDED_NOTE,
 };
 
 /// One request for an analysis.
@@ -35,6 +36,7 @@ pub(super) struct AnalysisContext<'a> {
     pub(super) plan: QueryPlan,
     pub(super) goals: Vec<GoalInfo>,
     pub(super) unlisted_events: AtomicU64,
+    pub(super) lacks_values: AtomicBool,
 }
 
 impl<'a> AnalysisContext<'a> {
@@ -67,6 +69,7 @@ impl<'a> AnalysisContext<'a> {
             plan,
             goals: GoalInfo::all(replica.source),
             unlisted_events: AtomicU64::new(0),
+            lacks_values: AtomicBool::new(false),
         })
     }
 
@@ -107,6 +110,11 @@ impl<'a> AnalysisContext<'a> {
             date_range: plan.bounds(&plan.main),
             comparison_date_range: plan.comparison.as_ref().map(|span| plan.bounds(span)),
             timezone: plan.calendar.name().to_owned(),
+            notes: Vec::from_iter(
+                self.lacks_values
+                    .load(Relaxed)
+                    .then(|| FOLDED_NOTE.to_owned()),
+            ),
             expired_before: expired_before(source).map(|at| plan.calendar.rfc3339(at)),
         };
         result.into_response(comparison, meta)
@@ -114,13 +122,18 @@ impl<'a> AnalysisContext<'a> {
 
     /// Runs a report on the same state of the site.
     pub(super) fn query(&self, request: &StatsRequest) -> Result<StatsResponse, QueryError> {
-        self.engine.query(
+        let response = self.engine.query(
             request,
             self.site,
             self.replica,
             self.plan.now,
             self.is_cancelled,
-        )
+        )?;
+        self.lacks_values.fetch_or(
+            response.meta.notes.iter().any(|note| note == FOLDED_NOTE),
+            Relaxed,
+        );
+        Ok(response)
     }
 
     /// Parses an option that is a filter or a list of filters.

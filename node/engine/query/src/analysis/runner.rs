@@ -85,6 +85,7 @@ impl AnalysisContext<'_> {
             let result = work(&analyzer, counter)?;
             self.unlisted_events
                 .fetch_add(analyzer.unlisted_events(), Relaxed);
+            self.lacks_values.fetch_or(analyzer.lacks_values(), Relaxed);
             Ok(result)
         })
     }

@@ -61,6 +61,25 @@ fn a_filter_finds_every_page_of_a_busy_hour_or_says_that_values_were_folded() {
         all
     );
     let capped = stored(hits());
+    for (dimension, is_folded) in [("event:page", true), ("event:name", false)] {
+        let both =
+            ["/products/9000", "/products/9001"].map(|page| json!(["is", dimension, [page]]));
+        for (kind, mut request) in [
+            (AnalysisKind::Funnel, json!({"steps": both})),
+            (
+                AnalysisKind::Segments,
+                json!({"segments": both, "metrics": ["visitors"]}),
+            ),
+        ] {
+            request["date_range"] = json!(["2026-03-01", "2026-03-31"]);
+            let notes = capped.analysis(kind, request)["meta"]["notes"].to_string();
+            assert_eq!(
+                notes.contains("too many distinct values"),
+                is_folded,
+                "{kind:?} by {dimension}"
+            );
+        }
+    }
     assert_eq!(
         rows_and_exactness(&capped, products),
         (": 5000\n".to_owned(), json!(false))

@@ -44,6 +44,7 @@ pub struct Analyzer<'a> {
     pub(super) kept: Reservation,
     pub(super) is_out_of_memory: AtomicBool,
     pub(super) unlisted_events: AtomicU64,
+    pub(super) lacks_values: AtomicBool,
 }
 
 impl<'a> Analyzer<'a> {
@@ -55,6 +56,7 @@ impl<'a> Analyzer<'a> {
             is_out_of_memory: AtomicBool::new(false),
             source,
             unlisted_events: AtomicU64::new(0),
+            lacks_values: AtomicBool::new(false),
         }
     }
 
@@ -63,6 +65,12 @@ impl<'a> Analyzer<'a> {
     #[must_use]
     pub fn unlisted_events(&self) -> u64 {
         self.unlisted_events.load(Relaxed)
+    }
+
+    /// Returns whether an hour has folded some of the values that the analysis read into its remainder.
+    #[must_use]
+    pub fn lacks_values(&self) -> bool {
+        self.lacks_values.load(Relaxed)
     }
 
     /// Returns the site's links. The cache may be too small for them, so those of the source come first.

@@ -2,7 +2,7 @@
 
 use std::{ops::Range, sync::atomic::Ordering::Relaxed};
 
-use ringtail_analytics::block::{BlockSegment, ColumnSet};
+use ringtail_analytics::block::{BlockSegment, ColumnSet, VisitBlock};
 
 use super::{
     analyzer::Analyzer,
@@ -10,7 +10,7 @@ use super::{
     visit::Visit,
 };
 use crate::{
-    Field, Filter, ScanError, ScanQuery,
+    Field, Filter, HistoryField, ScanError, ScanQuery,
     evaluator::{FilterEvaluator, SegmentMatch},
     fold::{ScanFold, Tallies},
     goals::GoalMatcher,
@@ -28,7 +28,6 @@ pub(super) struct Window<'a> {
     pub(super) visits: &'a SiteVisits,
     /// Whether unlisted events affect the result.
     pub(super) is_in_period: bool,
-
     /// The number of skipped visits that have only engagement events.
     pub(super) empty_visits: u64,
     /// A query with all registered fields and measures, which determines the columns to decompress. Its filter is the prefilter.
@@ -49,7 +48,6 @@ impl<'a> Window<'a> {
             analyzer,
             visits,
             is_in_period: false,
-
             empty_visits: 0,
             needs,
             bins: 0..BINS,
@@ -144,10 +142,7 @@ impl<'a> Window<'a> {
             for segment in segments {
                 if let Some(is_unpacked @ false) = is_unpacked.get_mut(segment.block_index as usize)
                 {
-                    segment
-                        .block
-                        .unpack(&columns)
-                        .map_err(row_error_for(segment.block))?;
+                    self.unpack(segment.block, &columns)?;
                     *is_unpacked = true;
                 }
                 self.count_unlisted(segment)?;
@@ -202,7 +197,7 @@ impl<'a> Window<'a> {
                 .map_err(row_error_for(block))?;
             let mut passes = Vec::new();
             if !self.needs.filter.is_everything() && has_hour_in(block, &self.visits.range) {
-                block.unpack(columns).map_err(row_error_for(block))?;
+                self.unpack(block, columns)?;
                 passes = filter
                     .prefilter(index, &self.visits.blocks, &mut goals)
                     .by_segment(block);
@@ -248,6 +243,17 @@ impl<'a> Window<'a> {
                 })?;
             }
         }
+        Ok(())
+    }
+
+    /// Decompresses a block, and records whether it lacks required values.
+    fn unpack(&self, block: &VisitBlock, columns: &ColumnSet) -> Result<(), ScanError> {
+        block.unpack(columns).map_err(row_error_for(block))?;
+        let lacks_values = self.needs.group_by.iter().any(|field| match field {
+            Field::History(HistoryField::FirstSource) => self.visits.lacks_first_sources,
+            _ => field.is_folded_in(block),
+        });
+        self.analyzer.lacks_values.fetch_or(lacks_values, Relaxed);
         Ok(())
     }
 

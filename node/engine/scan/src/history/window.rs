@@ -1,4 +1,5 @@
-//! Gives each segment of a window its history. The histories of joined blocks are cached, because a later visit does not change them.
+//! Assigns a visit number and a first source to each segment of a window. The results for joined blocks are cached, because later
+//! visits do not change them.
 
 use std::sync::Arc;
 
@@ -27,7 +28,7 @@ const NOT_CACHED: ValueId = REMAINDER;
 /// The histories of the segments of a joined block.
 struct BlockHistories {
     ids: Vec<ValueId>,
-    /// The blocks that were numbered together share it.
+    /// The texts of the ids, shared by all blocks that were numbered in one window.
     dictionary: Arc<(Arc<VisitBlock>, Reservation)>,
     memory: Reservation,
 }
@@ -56,10 +57,11 @@ impl History {
         source: &ScanSource<'_>,
     ) -> Result<(), ScanError> {
         let count: usize = window.blocks.iter().map(|it| it.segment_count()).sum();
-        let _memory =
-            source.reserve(count * (size_of::<PersonSegment>() + size_of::<ValueRef>()))?;
+        window.memory.grow(count * size_of::<ValueRef>())?;
+        let _memory = source.reserve(count * size_of::<PersonSegment>())?;
         let (blocks, own_dictionary) = (window.blocks.clone(), window.blocks.len() as u32);
-        let (mut dictionaries, mut pending, mut uncached) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut dictionaries, mut pending, mut keys_to_insert) =
+            (Vec::new(), Vec::new(), Vec::new());
         for (index, block) in blocks.iter().enumerate() {
             block
                 .unpack(&ColumnSet::default())
@@ -98,21 +100,27 @@ impl History {
                 });
             let histories = histories.collect();
             window.histories.push(histories);
-            uncached.push(key);
+            keys_to_insert.push(key);
         }
-        let (texts, is_folded) = self.fill_in(window, pending, source)?;
+        let (texts, is_folded) = self.assign_history_ids(window, pending, source)?;
         let memory = source.reserve(texts.len() * HISTORY_BYTES)?;
+        // The window and the cache each hold the dictionary, and either can outlive the other.
+        window.memory.grow(memory.bytes())?;
         let dictionary = Arc::new((Arc::new(VisitBlock::from_texts(texts)), memory));
-        for ((key, block), histories) in uncached.into_iter().zip(&blocks).zip(&window.histories) {
+        for ((key, block), histories) in keys_to_insert
+            .into_iter()
+            .zip(&blocks)
+            .zip(&window.histories)
+        {
             let ids =
                 block
                     .segments()
                     .iter()
                     .zip(histories)
                     .map(|(segment, ValueRef { id, .. })| {
-                        let is_special = self.changed.contains(&segment.owner())
+                        let is_uncacheable = self.changed.contains(&segment.owner())
                             || is_folded.get(*id as usize) == Some(&true);
-                        if is_special { NOT_CACHED } else { *id }
+                        if is_uncacheable { NOT_CACHED } else { *id }
                     });
             let insert = || {
                 Ok(BlockHistories {
@@ -152,7 +160,7 @@ impl History {
 
     /// Sets the history ids of some segments. Returns the text of each id, which is a visit number, a space and the first source,
     /// and whether that source was folded into the remainder.
-    fn fill_in(
+    fn assign_history_ids(
         &self,
         window: &mut SiteVisits,
         segments: Vec<PersonSegment>,

@@ -13,6 +13,9 @@ use ringtail_proto::{Reservation, UnixMillis};
 
 use crate::{ScanError, ScanSource, site_visits::row_error_for, stored_blocks::StoredPart};
 
+/// The approximate memory of a source apart from its text.
+const SOURCE_BYTES: usize = 16;
+
 impl ScanSource<'_> {
     /// Calls `each` on several threads with lists that together have every segment of a range once. Unless the range
     /// consists of local days, they can have further segments.
@@ -58,7 +61,7 @@ impl ScanSource<'_> {
     }
 }
 
-/// Returns the entries of some visitors in some local days, and their sources. It adds the entries to `memory`.
+/// Returns the entries of some visitors in some local days, and their sources. It adds both to `memory`.
 pub(super) fn read_entries(
     source: &ScanSource<'_>,
     days: &Range<i64>,
@@ -72,16 +75,15 @@ pub(super) fn read_entries(
         list.entries.retain(|it| is_kept(it.owner));
         memory.grow(size_of_val(list.entries.as_slice()))?;
         let (lists, sources) = &mut *all.lock().unwrap_or_else(PoisonError::into_inner);
-        let named = list.sources.iter().skip(1).map(|it| sources.intern(it));
-        let numbers = Vec::from_iter([folded].into_iter().chain(named));
-        for entry in &mut list.entries {
-            entry.set_source(
-                numbers
-                    .get(entry.source() as usize)
-                    .copied()
-                    .unwrap_or(folded),
-            );
+        let (mut numbers, bytes_before) = (vec![None; list.sources.len()], memory_bytes(sources));
+        for entry in list.entries.iter_mut().filter(|it| it.source() != folded) {
+            let index = entry.source() as usize;
+            let known = numbers.get_mut(index).zip(list.sources.get(index));
+            entry.set_source(known.map_or(folded, |(number, text)| {
+                *number.get_or_insert_with(|| sources.intern(text))
+            }));
         }
+        memory.grow(memory_bytes(sources) - bytes_before)?;
         lists.push(list.entries.into_boxed_slice());
         Ok(())
     })?;
@@ -91,4 +93,8 @@ pub(super) fn read_entries(
         .into_iter()
         .for_each(|list| entries.extend_from_slice(&list));
     Ok((entries, sources))
+}
+
+fn memory_bytes(sources: &TextTable) -> usize {
+    sources.bytes() + sources.iter().len() * SOURCE_BYTES
 }

@@ -34,28 +34,18 @@ impl Scan<'_> {
         let Some((end_ms, key)) = self.finished_days(source, period) else {
             return count(period.clone());
         };
-        let copy = |parts: &[PartialRows]| {
-            parts
-                .iter()
-                .map(|it| it.try_clone(source))
-                .collect::<Result<Vec<_>, _>>()
-        };
-        let mut parts = match source.get_cached::<Vec<PartialRows>>(key.clone()) {
-            Some(cached) => copy(&cached)?,
-            None => {
-                let parts = count(period.start..end_ms)?;
-                if parts.iter().all(|it| it.ids.kept.end == ID_BINS)
-                    && parts.reserved_bytes()
-                        <= source.cache.memory.bytes_max() / RESULTS_PER_BUDGET_MIN
-                {
-                    // Without the memory for a copy, the next scan reads the days again.
-                    _ = source.cached(key, || copy(&parts));
-                }
-                parts
+        let both =
+            cached_rows(source, key, || count(period.start..end_ms)).and_then(|mut parts| {
+                parts.extend(count(end_ms..period.end)?);
+                Ok(parts)
+            });
+        match both {
+            // A row that occurs in both parts takes its memory twice.
+            Err(ScanError::TooManyEvents) if source.limits.read_bytes_max.is_none() => {
+                count(period.clone())
             }
-        };
-        parts.extend(count(end_ms..period.end)?);
-        Ok(parts)
+            both => both,
+        }
     }
 
     /// Returns the end and the key of the days whose visits cannot continue, if the period also has hours in memory.
@@ -80,7 +70,7 @@ impl Scan<'_> {
         if end_ms <= period.start.max(view.visits_from_ms()) {
             return None;
         }
-        // The end of the period can move with the clock, and is beyond the reach of these visits.
+        // The key omits the buckets that these visits cannot reach, because the end of the period can move with the clock.
         let reached = self
             .query
             .buckets
@@ -99,4 +89,29 @@ impl Scan<'_> {
             DerivedKey::FinishedDays(end_ms, version, xxh3_128(key.as_bytes())),
         ))
     }
+}
+
+/// Returns a copy of cached rows, or counts the rows and caches them if they are small enough.
+fn cached_rows(
+    source: &ScanSource<'_>,
+    key: DerivedKey,
+    count: impl FnOnce() -> Result<Vec<PartialRows>, ScanError>,
+) -> Result<Vec<PartialRows>, ScanError> {
+    let copy = |parts: &[PartialRows]| {
+        parts
+            .iter()
+            .map(|it| it.try_clone(source))
+            .collect::<Result<Vec<_>, _>>()
+    };
+    if let Some(cached) = source.get_cached::<Vec<PartialRows>>(key.clone()) {
+        return copy(&cached);
+    }
+    let parts = count()?;
+    if parts.iter().all(|it| it.ids.kept.end == ID_BINS)
+        && parts.reserved_bytes() <= source.cache.memory.bytes_max() / RESULTS_PER_BUDGET_MIN
+    {
+        // Without the memory for a copy, the next scan reads the days again.
+        _ = source.cached(key, || copy(&parts));
+    }
+    Ok(parts)
 }

@@ -37,10 +37,16 @@ impl PartialRows {
         mut tallies: Tallies,
         rows_memory: Reservation,
         ids_memory: Reservation,
-    ) -> Self {
+    ) -> Result<Self, ScanError> {
+        // A copy shares the ids but not the samples, so the reservation for those moves to the rows.
+        let samples_bytes = ids_memory
+            .bytes()
+            .saturating_sub(tallies.rows.ids.memory_bytes());
+        ids_memory.shrink_to(ids_memory.bytes() - samples_bytes);
+        rows_memory.grow(samples_bytes)?;
         tallies.rows.ids.finish();
         let (ids, rows) = tallies.rows.finish(&tallies.groups);
-        Self {
+        Ok(Self {
             rows: rows.collect(),
             ids: Arc::new(ids),
             unlisted_events: tallies.unlisted_events,
@@ -48,18 +54,13 @@ impl PartialRows {
             lacks_values: tallies.lacks_values,
             rows_memory,
             ids_memory: Arc::new(ids_memory),
-        }
+        })
     }
 
     /// Returns a copy that shares the ids.
     pub(super) fn try_clone(&self, source: &ScanSource<'_>) -> Result<Self, ScanError> {
-        // The reservation of the ids also covers the samples, which the rows own.
-        let samples_bytes = self
-            .ids_memory
-            .bytes()
-            .saturating_sub(self.ids.memory_bytes());
         Ok(Self {
-            rows_memory: source.reserve(self.rows_memory.bytes() + samples_bytes)?,
+            rows_memory: source.reserve(self.rows_memory.bytes())?,
             rows: self.rows.clone(),
             ids: Arc::clone(&self.ids),
             ids_memory: Arc::clone(&self.ids_memory),

@@ -10,4 +10,5 @@ mod sources;
 #[allow(dead_code, reason = "the tests of ringtail-analytics use the rest")]
 #[path = "../../../analytics/tests/analytics/state/support/mod.rs"]
 mod support;
+mod user_links;
 mod windows;

@@ -47,6 +47,7 @@ pub fn join_days(
 ) -> Result<Vec<RowWrite>, RowReadError> {
     let (zone, mut writes, mut events) = (&header.zone, Vec::new(), 0);
     let mut read_error = None;
+    // Supplements change the mark, so that the months that were finished at level 13 are processed again.
     let done_mark = [1 + u8::from(limits.with_supplements)];
     // The rows of an expired day can change without a removal of its rollups.
     let stored = header.expired_before..header.hot_from.unwrap_or(header.expired_before);

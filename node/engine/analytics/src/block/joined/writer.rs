@@ -36,7 +36,7 @@ pub(super) struct JoinedHoursWriter {
     pub(super) events: usize,
 }
 
-/// Joins the hours of a range, until one cannot be joined or the block is full. Without `block_events`, it never is.
+/// Joins the hours of a range, until one cannot be joined or the block is full. Without `block_events`, the block has no size limit.
 pub(super) fn join(
     rows: &dyn RowReader,
     zone: &Zone,

@@ -166,3 +166,16 @@ fn the_zone_cannot_change_once_there_are_events() {
         "the other settings still apply"
     );
 }
+
+#[test]
+fn a_range_splits_into_whole_days_even_if_the_clock_goes_back_across_midnight() {
+    // Until 2011, Newfoundland changed its clocks one minute after midnight.
+    for change in [MONDAY, MONDAY + MINUTE, MONDAY + HOUR] {
+        let (zone, end) = (zone(&[(i64::MIN, 0), (change, -60)]), MONDAY + 2 * DAY);
+        for start in [MONDAY - DAY, MONDAY, MONDAY + 30 * MINUTE] {
+            let parts = Vec::from_iter(zone.split_at_midnight(start..end).take(5));
+            assert!(parts.iter().all(|it| !it.is_empty()), "{parts:?}");
+            assert_eq!(parts.last(), Some(&(MONDAY + DAY + HOUR..end)));
+        }
+    }
+}
