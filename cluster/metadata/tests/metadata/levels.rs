@@ -17,7 +17,7 @@ use serde::{
 };
 
 /// The released levels, with the hashes of their lists. Each list includes the unreleased levels before it.
-const RELEASED: [(u32, &str); 9] = [
+const RELEASED: [(u32, &str); 10] = [
     (4, "d9d537e38e83b561"),
     (6, "4f7b01387cdb2247"),
     (7, "1eb9c40db31caaeb"),
@@ -27,6 +27,7 @@ const RELEASED: [(u32, &str); 9] = [
     (11, "2ce0a13464e5c77d"),
     (12, "4f00b8b8d4baeddf"),
     (13, "b36a7acec8778876"),
+    (14, "2b2125548b922ab3"),
 ];
 
 fn in_workspace(path: &str) -> PathBuf {

@@ -65,7 +65,7 @@ fn a_filter_finds_every_page_of_a_busy_hour_or_says_that_values_were_folded() {
         let both =
             ["/products/9000", "/products/9001"].map(|page| json!(["is", dimension, [page]]));
         for (kind, mut request) in [
-            (AnalysisKind::Funnel, json!({"steps": both})),
+            (AnalysisKind::Retention, json!({"filters": [["or", both]]})),
             (
                 AnalysisKind::Segments,
                 json!({"segments": both, "metrics": ["visitors"]}),

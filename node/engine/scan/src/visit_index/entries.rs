@@ -11,7 +11,10 @@ use ringtail_analytics::{
 };
 use ringtail_proto::{Reservation, UnixMillis};
 
-use crate::{ScanError, ScanSource, site_visits::row_error_for, stored_blocks::StoredPart};
+use crate::{
+    ScanError, ScanSource, site_visits::row_error_for, stored_blocks::StoredPart,
+    whole_visits::VISIT_MS_MAX,
+};
 
 /// The approximate memory of a source apart from its text.
 const SOURCE_BYTES: usize = 16;
@@ -24,6 +27,13 @@ impl ScanSource<'_> {
         days: &Range<i64>,
         each: impl Fn(VisitorList) -> Result<(), ScanError> + Sync,
     ) -> Result<(), ScanError> {
+        // A visit that continues past the expiry has its source in an expired hour, which is still stored.
+        let first_ms = self.view.visits_from_ms();
+        let start_ms = if days.start > first_ms {
+            days.start
+        } else {
+            first_ms.saturating_sub(VISIT_MS_MAX)
+        };
         let list_of = |block: &VisitBlock| {
             let _memory = self.reserve(block.memory_bytes())?;
             Ok::<_, ScanError>(VisitorList::of(block).map_err(row_error_for(block))?)
@@ -31,18 +41,21 @@ impl ScanSource<'_> {
         let hot = self
             .view
             .hot_blocks(UnixMillis(days.start), UnixMillis(days.end));
-        for block in hot.blocks.iter().filter(|it| days.contains(&it.hour.0)) {
+        for block in hot
+            .blocks
+            .iter()
+            .filter(|it| (start_ms..days.end).contains(&it.hour.0))
+        {
             each(list_of(block)?)?;
         }
         let add_stored = |mut list: VisitorList| {
             self.check()?;
             self.count_read(size_of_val(list.entries.as_slice()))?;
             list.entries
-                .retain(|it| !hot.supersedes(it.visitor(), it.run()));
+                .retain(|it| it.run().1 >= first_ms && !hot.supersedes(it.visitor(), it.run()));
             each(list).map(ControlFlow::Continue)
         };
-        let stored =
-            days.start.max(self.view.visits_from_ms())..days.end.min(self.view.hot_from().0);
+        let stored = start_ms..days.end.min(self.view.hot_from().0);
         let load =
             |joined: &JoinedHours| Ok(joined.load_visitors(self.rows).map_err(StateError::from)?);
         let read_day = |day: &Range<i64>| {

@@ -118,6 +118,7 @@ export type AnalysisMetadata = {
   expired_before?: string;
   generation: number;
   is_fresh: boolean;
+  notes?: string[];
   pending_late: number;
   session: string;
   timezone: string;

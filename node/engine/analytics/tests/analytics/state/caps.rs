@@ -209,7 +209,8 @@ fn a_flood_of_late_events_is_merged_before_it_grows_without_bound() {
     }
     let view = site.state().view();
     let merged = view.hot_blocks(UnixMillis(MONDAY), UnixMillis(MONDAY + HOUR));
-    assert_eq!(merged.spans_reaching_store.len(), 500);
+    let is_merged = |visitor: &u64| merged.supersedes(*visitor, (MONDAY + 500, MONDAY + 500));
+    assert_eq!((0..1_000).filter(is_merged).count(), 500);
     // Rollups lack the merged events until the checkpoint.
     assert_eq!(view.pending_late() as u64, limit);
     assert!(site.state().needs_checkpoint());
