@@ -68,7 +68,7 @@ fn batch(visitor: u64, time: i64) -> EventBatch {
         revenue: None,
         scroll_depth: None,
         engaged_ms: 0,
-        flags: EventFlags(0),
+        flags: EventFlags(EventFlags::EVENT_LISTS),
         dropped: None,
     };
     let mut writer = BatchWriter::new();
