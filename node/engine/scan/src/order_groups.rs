@@ -37,6 +37,7 @@ impl Derived for DayGroups {
     }
 }
 
+/// A local day, or a part of it that has been read.
 struct Day {
     range: Range<i64>,
     groups: Arc<DayGroups>,
@@ -98,9 +99,8 @@ impl<'a> OrderGroups<'a> {
         &mut self,
         origin: SaleOrigin,
     ) -> Result<impl Iterator<Item = (usize, &[Option<Text>])>, ScanError> {
-        let position = self
-            .days
-            .partition_point(|day| day.range.end <= origin.time.0);
+        let has_ended = |day: &Day| day.range.end <= origin.time.0;
+        let mut position = self.days.partition_point(has_ended);
         let next_ms = self
             .days
             .get(position)
@@ -108,6 +108,7 @@ impl<'a> OrderGroups<'a> {
         if origin.time.0 < next_ms {
             let days = self.read_days(origin.time, next_ms)?;
             self.days.splice(position..position, days);
+            position = self.days.partition_point(has_ended);
         }
         let Day {
             groups, numbers, ..
@@ -143,28 +144,42 @@ impl<'a> OrderGroups<'a> {
             time_ms if time_ms < end => (day_ms.max(start)..end.min(end_ms), DAYS_PER_BATCH),
             _ => (day_ms.max(end)..end_ms, 1),
         };
-        self.source.map(
-            &Vec::from_iter(zone.split_at_midnight(range).take(count)),
-            |range| {
-                let version = self
+        let days = self.read(&Vec::from_iter(zone.split_at_midnight(range).take(count)))?;
+        match days.as_slice() {
+            // Outside the period, only the hour of a refunded order decides whether the report is exact.
+            [Day { range, groups, .. }]
+                if !self.period.contains(&time.0)
+                    && (groups.lacks_values || groups.unlisted_events > 0) =>
+            {
+                let hours = zone.hours(UnixMillis(range.start), UnixMillis(range.end - 1));
+                self.read(&Vec::from_iter(hours.map(|hour| {
+                    hour.0.max(range.start)..zone.hour_end(hour).0.min(range.end)
+                })))
+            }
+            _ => Ok(days),
+        }
+    }
+
+    fn read(&self, ranges: &[Range<i64>]) -> Result<Vec<Day>, ScanError> {
+        self.source.map(ranges, |range| {
+            let version = self
+                .source
+                .view
+                .version(UnixMillis(range.start), UnixMillis(range.end));
+            let groups = match self.key.filter(|_| version.is_stored()) {
+                Some(key) => self
                     .source
-                    .view
-                    .version(UnixMillis(range.start), UnixMillis(range.end));
-                let groups = match self.key.filter(|_| version.is_stored()) {
-                    Some(key) => self
-                        .source
-                        .cached(DerivedKey::OrderGroups(range.clone(), version, key), || {
-                            self.scan(range)
-                        })?,
-                    None => Arc::new(self.scan(range)?),
-                };
-                Ok(Day {
-                    range: range.clone(),
-                    groups,
-                    numbers: None,
-                })
-            },
-        )
+                    .cached(DerivedKey::OrderGroups(range.clone(), version, key), || {
+                        self.scan(range)
+                    })?,
+                None => Arc::new(self.scan(range)?),
+            };
+            Ok(Day {
+                range: range.clone(),
+                groups,
+                numbers: None,
+            })
+        })
     }
 
     fn scan(&self, range: &Range<i64>) -> Result<DayGroups, ScanError> {

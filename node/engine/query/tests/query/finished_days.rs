@@ -178,6 +178,27 @@ fn unlisted_events_on_a_day_without_orders_leave_the_sales_exact() {
 }
 
 #[test]
+fn a_refund_is_exact_unless_the_hour_of_its_earlier_order_has_unlisted_events() {
+    for (ordered_at, is_exact) in [
+        ("2026-02-27T10:40:00Z", false),
+        ("2026-02-27T15:00:00Z", true),
+    ] {
+        let mut site = TestSite::new("UTC");
+        site.send(&Vec::from_iter(
+            (0..1_005).map(|second| hit("2026-02-27T10:00:00Z", 1, "/").later(second)),
+        ));
+        site.send(&[order("A-1", hit(ordered_at, 2, "/").from("Ad"))]);
+        site.send(&[hit(TODAY, 3, "/")
+            .named("refund")
+            .with_extras(json!({"order_id": "A-1"}))]);
+        site.checkpoint_and_roll_up();
+        let report = site.query(in_march(&["refunds"], &["visit:source"], json!([])));
+        assert_eq!(report["results"][0]["dimensions"], json!(["Ad"]));
+        assert_eq!(report["meta"]["is_exact"], is_exact, "{ordered_at}");
+    }
+}
+
+#[test]
 fn an_explanation_reads_earlier_weeks_only_if_chance_does_not_explain_the_change() {
     let days_read = |extra_visitors: u64| {
         let mut site = TestSite::new("UTC");
