@@ -8,6 +8,7 @@ import { daysAgo } from "./support/reports.mjs";
 import { userAgent } from "./support/staff.mjs";
 import { any, de, en, pattern } from "./support/text.mjs";
 import { allAppearances, checkView, scrollsSideways } from "./support/views.mjs";
+import { eventually } from "./support/wait.mjs";
 
 describe("sales", () => {
   const domain = "sales.test";
@@ -161,6 +162,18 @@ describe("sales", () => {
     }
     const { page } = await openAsAdmin(`/${site}?period=all&f=is,event:page,/a`);
     await page.getByTestId("unlisted").getByText(en.common.report.unlisted(3)).waitFor();
+  });
+
+  test("a footnote calls the numbers approximate if expired visits could have changed them", async () => {
+    const site = "expired.test";
+    await node.cli("site", "add", site, "--timezone", "UTC");
+    const view = (age) => ({ time: daysAgo(age) + "T12:00:00Z", visitor: "kim", user_agent: userAgent });
+    await importEvents(node, site, [view(90), view(2)]);
+    await node.cli("site", "set", site, "--archive-days", "40");
+    const query = { site_id: site, date_range: "7d", metrics: ["visits"], dimensions: ["visit:visitor_type"] };
+    await eventually(async () => (await node.post("/api/v2/query", query)).meta.is_exact, false);
+    const { page } = await openAsAdmin(`/${site}?period=7d&f=is,visit:visitor_type,returning`);
+    await page.getByTestId("approximate").getByText(en.common.report.approximate).waitFor();
   });
 
   test("sales have a change in their main currency, and rates are rounded once", async () => {

@@ -322,6 +322,7 @@ export const de: Texts = {
     behind: "kein Server mit den neuesten Ereignissen war erreichbar: neuere Zahlen folgen",
     estimates: (list) => `≈ ist geschätzt: ${list}`,
     otherCurrencies: "+ steht für weiteren Umsatz in anderen Währungen",
+    approximate: "einige Zahlen sind Näherungen",
     unlisted: (count) =>
       `Filter und Ziele übergehen ${count} ${plural(count, "Ereignis", "Ereignisse")} aus Besuchen mit mehr als 1.000 in einer Stunde`,
     events: "Alle Ereignisse als CSV",

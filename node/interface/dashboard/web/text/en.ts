@@ -295,6 +295,7 @@ export const en = {
     behind: "recent events may be missing because no up-to-date server was reachable",
     estimates: (list: string) => `≈ marks an estimate: ${list}`,
     otherCurrencies: "+ marks further sales in other currencies",
+    approximate: "some numbers are approximate",
     unlisted: (count: number) =>
       `filters and goals exclude ${count} ${plural(count, "event", "events")} from visits with more than 1,000 events in an hour`,
     events: "All events as CSV",

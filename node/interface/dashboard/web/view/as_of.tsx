@@ -2,13 +2,20 @@
 
 import { createMemo } from "solid-js";
 import type { Answer } from "../api/types";
+import { type Accuracy, isApproximate } from "../model/accuracy";
 import { wallClock } from "../model/dates";
 import { formatMargin } from "../model/format";
 import { metricLabel, metrics } from "../model/metrics";
 import { text } from "../text";
 import { Show } from "./conditional";
 
-export function AsOf(props: { timezone: string; response: Answer | null; hasRevenue: boolean; hasCurrencies: boolean; unlisted: number }) {
+export function AsOf(props: {
+  timezone: string;
+  response: Answer | null;
+  hasRevenue: boolean;
+  hasCurrencies: boolean;
+  accuracy: Accuracy[];
+}) {
   // A fresh response is current as of now. Its `as_of` is the time of the last event, which may be much earlier.
   const asOf = createMemo((): string | null => {
     const meta = props.response?.meta;
@@ -23,6 +30,7 @@ export function AsOf(props: { timezone: string; response: Answer | null; hasReve
         return `${metric ? metricLabel(metric, props.hasRevenue) : estimate.metric} ${formatMargin(estimate.relative_standard_error)}`;
       })
       .join(", ");
+  const unlisted = (): number => Math.max(0, ...props.accuracy.map((meta) => meta.unlisted_events ?? 0));
   const late = (): number => props.response?.meta.pending_late ?? 0;
   return (
     <p class="muted" data-testid="as-of">
@@ -34,8 +42,11 @@ export function AsOf(props: { timezone: string; response: Answer | null; hasReve
       <Show when={props.hasCurrencies}>
         <span>{" · " + text.report.otherCurrencies}</span>
       </Show>
-      <Show when={props.unlisted > 0}>
-        <span data-testid="unlisted">{" · " + text.report.unlisted(props.unlisted)}</span>
+      <Show when={unlisted() > 0}>
+        <span data-testid="unlisted">{" · " + text.report.unlisted(unlisted())}</span>
+      </Show>
+      <Show when={props.accuracy.some(isApproximate)}>
+        <span data-testid="approximate">{" · " + text.report.approximate}</span>
       </Show>
       <Show when={late() > 0}>
         <span data-testid="pending-late">{" · " + text.report.late(late())}</span>

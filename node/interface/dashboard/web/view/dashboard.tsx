@@ -14,7 +14,7 @@ import { DownloadEvents } from "./download";
 import { OverviewPage } from "./overview_page";
 import { PeriodPicker } from "./period_picker";
 import { createRealtime, RealtimeCount, SalesToday } from "./realtime";
-import { createSlow, unlistedEvents } from "./report";
+import { accuracyIn, createSlow } from "./report";
 import { Scope } from "./scope";
 import { useClient } from "./session";
 
@@ -123,7 +123,7 @@ export function Dashboard(props: DashboardProps) {
             response={total.response()}
             hasRevenue={context().hasRevenue}
             hasCurrencies={currencies().length > 1}
-            unlisted={unlistedEvents(context().date_range)}
+            accuracy={accuracyIn(context().date_range)}
           />
           <Show when={client.rights.canRead}>
             <DownloadEvents query={context()} />

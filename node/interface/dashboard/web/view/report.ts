@@ -4,6 +4,7 @@
 import { type Accessor, createEffect, createMemo, createSignal, onCleanup } from "solid-js";
 import { errorMessage } from "../api/client";
 import type { Answer, Query } from "../api/types";
+import type { Accuracy } from "../model/accuracy";
 import { useClient } from "./session";
 
 /** A request that takes longer than this shows a progress bar. */
@@ -20,15 +21,15 @@ export interface Report<Request = Query, Result = Answer> {
 }
 
 type AnyRequest = Pick<Query, "site_id" | "date_range">;
-type AnyResult = { meta: Pick<Answer["meta"], "unlisted_events"> };
+type AnyResult = { meta: Accuracy };
 
 /** All reports that are currently on the page. */
 const [reports, setReports] = createSignal<Report<AnyRequest, AnyResult>[]>([]);
 
-/** Returns the largest number of events that any response for this range had to exclude. */
-export function unlistedEvents(range: Query["date_range"]): number {
+/** Returns the accuracy of all responses for a range. */
+export function accuracyIn(range: Query["date_range"]): Accuracy[] {
   const shown = reports().filter((report) => String(report.request()?.date_range) === String(range));
-  return Math.max(0, ...shown.map((report) => report.response()?.meta.unlisted_events ?? 0));
+  return shown.flatMap((report) => report.response()?.meta ?? []);
 }
 
 export const isAnyReportLoading = (): boolean => reports().some((report) => report.isLoading());
