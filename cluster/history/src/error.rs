@@ -73,6 +73,12 @@ pub enum HistoryError {
     /// The requested events are only in the archive, which is unavailable.
     #[error("the archive is not available")]
     ArchiveUnavailable,
+    /// The links between the site's visitors and users could not be loaded.
+    #[error("cannot load the site's users: {message}")]
+    UserLinksUnavailable {
+        /// The reason for the failure.
+        message: String,
+    },
     /// The node is stopping.
     #[error("the node is stopping")]
     Stopping,

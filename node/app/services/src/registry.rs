@@ -211,6 +211,7 @@ impl NodeServices {
             data_api: DataApiService {
                 reports: reports.clone(),
             },
+            subscriptions: subscriptions(deps, &access, &reports),
             reports,
             realtime: RealtimeService::new(
                 access.clone(),
@@ -243,7 +244,6 @@ impl NodeServices {
                 partitions: Arc::clone(&deps.partitions),
                 archive_service: deps.archive.clone(),
             },
-            subscriptions: subscriptions(deps, &access),
             scrub: ScrubService {
                 deps: deps.clone(),
                 poller: poller(deps),
@@ -345,8 +345,13 @@ fn backups(deps: &ServiceDeps, access: &AccessControl, ring: &RingAdminService) 
     }
 }
 
-fn subscriptions(deps: &ServiceDeps, access: &AccessControl) -> SubscriptionService {
+fn subscriptions(
+    deps: &ServiceDeps,
+    access: &AccessControl,
+    reports: &ReportService,
+) -> SubscriptionService {
     SubscriptionService {
+        engine: Arc::clone(&reports.engine),
         access: access.clone(),
         health: Arc::clone(&deps.health),
         node: deps.identity.node,

@@ -23,6 +23,7 @@ use ringtail_metadata::{MetadataView, Scope};
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_proto::{GroupId, NodeId, SiteId, wire::v1};
+use ringtail_query::ReportEngine;
 use tokio::{
     sync::{Semaphore, mpsc, watch},
     task::JoinSet,
@@ -64,6 +65,7 @@ pub struct SubscriptionService {
     pub(crate) archive_service: ArchiveService,
     pub(crate) metadata_view: Arc<MetadataView>,
     pub(crate) peers: Peers,
+    pub(crate) engine: Arc<ReportEngine>,
     /// Limits concurrent archive reads. A reader takes one permit for each object.
     pub(crate) archive_permits: Arc<Semaphore>,
 }

@@ -6,9 +6,10 @@ use std::{
     time::Duration,
 };
 
-use ringtail_proto::MemoryBudget;
+use ringtail_analytics::SiteView;
+use ringtail_proto::{MemoryBudget, RowReader};
 use ringtail_runtime::{pause_for_urgent, run_in_background, run_urgent};
-use ringtail_scan::{Filter, ScanCache, ScanLimits};
+use ringtail_scan::{Filter, ScanCache, ScanError, ScanLimits, UserLinks};
 
 use crate::{
     QueryError, ReplicaView, SiteInfo, cache::TableCache, cells::CellReader,
@@ -46,6 +47,8 @@ pub struct ReportEngine {
     scans: ScanCache,
     /// The part of the budget for compiled patterns, which a query also holds while it waits.
     patterns: Arc<MemoryBudget>,
+    /// The part of the budget for the links of exports. An export can take hours, so no query waits for this memory.
+    exports: Arc<MemoryBudget>,
     results: ResultCache,
     pub(crate) fast: ScanLane,
     slow: ScanLane,
@@ -81,6 +84,7 @@ impl ReportEngine {
             ids_bytes_max: query_bytes_max / 5 * 3,
             tables: TableCache::new(cache_bytes_max as u64 / 4),
             patterns: scans.memory().child(query_bytes_max / 2),
+            exports: scans.memory().child(query_bytes_max),
             scans,
             results: ResultCache::new(cache_bytes_max as u64 / 8),
             fast: ScanLane::fast(),
@@ -93,6 +97,31 @@ impl ReportEngine {
     #[must_use]
     pub const fn memory(&self) -> &Arc<MemoryBudget> {
         self.scans.memory()
+    }
+
+    /// Loads the links between a site's visitors and users for an export. They count towards the memory for queries until they are
+    /// dropped. Returns `None` if they alone exceed it.
+    ///
+    /// # Errors
+    /// Fails if queries or other exports use the memory, or if rows cannot be read.
+    pub fn links_for_export(
+        &self,
+        view: &SiteView,
+        rows: &dyn RowReader,
+    ) -> Result<Option<UserLinks>, QueryError> {
+        let to_query_error = |error| match error {
+            ScanError::Rows(error) => error.into(),
+            _ => QueryError::MemoryInUse,
+        };
+        let bytes_max = self.memory().bytes_max();
+        match UserLinks::load(view, rows, &self.exports, &|| false).map_err(to_query_error)? {
+            // Loading takes more memory than holding the links, so the share of exports is checked afterwards.
+            Some(links) if self.exports.used() <= bytes_max / 2 => Ok(Some(links)),
+            None if UserLinks::bytes_to_load(view, rows).map_err(to_query_error)? > bytes_max => {
+                Ok(None)
+            }
+            _ => Err(QueryError::MemoryInUse),
+        }
     }
 
     /// Lowers the limit on the rows of a report before pagination.
@@ -136,7 +165,9 @@ impl ReportEngine {
             result => return result,
         }
         let bytes_max = self.memory().bytes_max();
-        let is_busy = || self.scans.release_unused() > self.patterns.used() + bytes_max / 4;
+        let is_busy = || {
+            self.scans.release_unused() > self.patterns.used() + self.exports.used() + bytes_max / 4
+        };
         let is_alone = || self.scans.release_unused() <= patterns.bytes() + bytes_max / 32;
         for _ in (0..MEMORY_POLLS_MAX).take_while(|_| !(request.is_cancelled)()) {
             let turn = self.retry_turn.try_lock();

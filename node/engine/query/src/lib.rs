@@ -32,7 +32,6 @@ mod metric;
 mod metric_value;
 mod order;
 mod order_attributes;
-
 mod paired_buckets;
 mod period;
 mod plan;

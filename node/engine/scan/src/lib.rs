@@ -60,7 +60,6 @@ pub use order_groups::OrderGroups;
 pub use people::People;
 pub use query::{Measure, ScanError, ScanQuery, ScanResult, ScanRow};
 pub use revenue_converter::RevenueConverter;
-
 pub use source::{RunOnThreads, ScanLimits, ScanSource};
 pub use user_links::UserLinks;
 pub use walk::Scan;

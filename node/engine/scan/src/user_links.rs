@@ -3,7 +3,7 @@
 mod all_links;
 mod table;
 
-use std::{num::NonZeroU64, sync::Arc};
+use std::{num::NonZeroU64, ops::ControlFlow, sync::Arc};
 
 use ringtail_analytics::{
     FoundVisit, MergedUsers, Sale, SiteView, VisitorHistory,
@@ -25,7 +25,7 @@ pub struct UserLinks {
 }
 
 impl UserLinks {
-    /// Loads all links of a site. Returns `None` if they exceed the budget.
+    /// Loads all links of a site, for looking up the users of visitors. Returns `None` if they exceed the budget.
     ///
     /// # Errors
     ///
@@ -36,10 +36,29 @@ impl UserLinks {
         budget: &Arc<MemoryBudget>,
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<Option<Self>, ScanError> {
-        match AllLinks::load(view, rows, budget, is_cancelled) {
-            Err(ScanError::TooManyEvents) => Ok(None),
-            all => Self::update(Arc::new(all?), view, rows),
-        }
+        let mut all = match AllLinks::load(view, rows, budget, is_cancelled) {
+            Err(ScanError::TooManyEvents) => return Ok(None),
+            all => all?,
+        };
+        all.keep_only_lookups();
+        Ok(Some(Self {
+            all: Arc::new(all),
+            changed: LinkTable::default(),
+            visit_timeout_ms: view.settings().visit_timeout_ms,
+        }))
+    }
+
+    /// Estimates the memory that [`Self::load`] needs, without holding the links.
+    ///
+    /// # Errors
+    /// Fails if a row cannot be read.
+    pub fn bytes_to_load(view: &SiteView, rows: &dyn RowReader) -> Result<usize, ScanError> {
+        let mut bytes = 0;
+        view.for_each_link(rows, &mut |_, _| {
+            bytes += all_links::LINK_BYTES;
+            ControlFlow::Continue(())
+        })?;
+        Ok(bytes)
     }
 
     /// Adds the changes of a site to links that were read earlier. Returns `None` if those are no longer of use.

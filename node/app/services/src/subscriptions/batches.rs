@@ -123,6 +123,9 @@ impl SubscriptionReader {
     /// Releases the buffers that can be read again. Called when the subscriber stalls.
     pub(super) fn passivate(&mut self) {
         self.stream.release_buffers();
+        if let Some(counter) = &mut self.counter {
+            counter.release_caches();
+        }
     }
 
     /// Returns the next batch as soon as there is an event, or an empty batch after a timeout. The position of an empty

@@ -1,9 +1,6 @@
 //! Adds to exported events the name, the visitor, the person and the revenue under which reports count them.
 
-use std::{
-    collections::HashMap,
-    sync::{Arc, OnceLock},
-};
+use std::{collections::HashMap, sync::Arc};
 
 use ringtail_analytics::{
     CopyStatus, HourVisits, ReportingCurrency, SiteView, StateError, VisitFinder,
@@ -11,8 +8,8 @@ use ringtail_analytics::{
 use ringtail_history::HistoryError;
 use ringtail_metadata::MetadataView;
 use ringtail_partition::{PartitionError, Partitions, SiteMachineError, ViewAt};
-use ringtail_proto::MemoryBudget;
 use ringtail_proto::{EventRole, HourStart, SiteId, UnixMillis, VisitorId, wire::v1};
+use ringtail_query::ReportEngine;
 use ringtail_scan::{ScanError, UserLinks};
 use tokio::task::spawn_blocking;
 
@@ -24,8 +21,6 @@ use crate::decimal::format_decimal;
 
 /// The number of visit segments that are kept between batches, at about 130 bytes each.
 const CACHED_SEGMENTS_MAX: usize = 256 << 10;
-/// The memory limit for the links of an export. A slow reader holds them for long, so they are outside the budget of queries.
-const LINKS_BYTES_MAX: usize = 1 << 30;
 
 /// Looks up the events of one export in their site's state.
 pub(super) struct EventCounter {
@@ -33,8 +28,10 @@ pub(super) struct EventCounter {
     metadata_view: Arc<MetadataView>,
     site: SiteId,
     hours: HashMap<HourStart, Arc<HourVisits>>,
-    /// The first batch loads the links. They are `None` if they exceed the memory limit, and the export then names no people.
-    links: Arc<OnceLock<Option<UserLinks>>>,
+    engine: Arc<ReportEngine>,
+    links: Option<Arc<UserLinks>>,
+    /// Set if the links exceed the memory for queries. `counted_person` then stays empty.
+    has_too_many_links: bool,
 }
 
 impl EventCounter {
@@ -44,8 +41,30 @@ impl EventCounter {
             metadata_view: Arc::clone(&subscriptions.metadata_view),
             site,
             hours: HashMap::new(),
-            links: Arc::default(),
+            engine: Arc::clone(&subscriptions.engine),
+            links: None,
+            has_too_many_links: false,
         }
+    }
+
+    /// Drops the data that the next batch can load again, so that a stalled reader takes no memory from queries.
+    pub(super) fn release_caches(&mut self) {
+        self.hours.clear();
+        self.links = None;
+    }
+
+    async fn load_links(&self) -> Result<Option<UserLinks>, HistoryError> {
+        let snapshot: ViewAt<SiteView> = self
+            .partitions
+            .view(self.metadata_view.serving(self.site))
+            .await?;
+        let engine = Arc::clone(&self.engine);
+        spawn_blocking(move || engine.links_for_export(&snapshot.view, &snapshot.reader))
+            .await
+            .map_err(|_| HistoryError::Stopping)?
+            .map_err(|error| HistoryError::UserLinksUnavailable {
+                message: error.to_string(),
+            })
     }
 
     /// Returns the events with their `counted_` fields.
@@ -54,6 +73,10 @@ impl EventCounter {
         mut events: Vec<v1::SubscribedEvent>,
         facts: Vec<StoredFacts>,
     ) -> Result<Vec<v1::SubscribedEvent>, HistoryError> {
+        if self.links.is_none() && !self.has_too_many_links {
+            self.links = self.load_links().await?.map(Arc::new);
+            self.has_too_many_links = self.links.is_none();
+        }
         let site = self.metadata_view.serving(self.site);
         let snapshot: ViewAt<SiteView> = self.partitions.view(site).await?;
         let code = self
@@ -65,21 +88,8 @@ impl EventCounter {
             rates: self.metadata_view.exchange_rates(),
         });
         let mut hours = std::mem::take(&mut self.hours);
-        let links = Arc::clone(&self.links);
+        let links = self.links.clone();
         let annotated = spawn_blocking(move || {
-            let links = match links.get() {
-                Some(loaded) => loaded,
-                None => {
-                    let ViewAt { view, reader, .. } = &snapshot;
-                    let loaded = UserLinks::load(
-                        view,
-                        reader,
-                        &MemoryBudget::new(LINKS_BYTES_MAX),
-                        &|| false,
-                    )?;
-                    links.get_or_init(|| loaded)
-                }
-            };
             let mut finder = VisitFinder::new(&snapshot.view, |hour| {
                 if let Some(visits) = hours.get(&hour) {
                     return Ok(Arc::clone(visits));

@@ -15,6 +15,38 @@ use super::{
 use crate::{SiteView, StateError, id_hash::IdMap};
 
 impl SiteView {
+    /// Visits each link with the key of its user, in no particular order, until `each` breaks. Unlike [`Self::for_each_user`], it
+    /// holds no links in memory, and therefore includes the [links of buyers](VisitorLink::is_of_buyer) that a device's own users
+    /// override.
+    ///
+    /// # Errors
+    /// Fails if a row cannot be read.
+    pub fn for_each_link(
+        &self,
+        rows: &dyn RowReader,
+        each: &mut dyn FnMut(u64, VisitorLink) -> ControlFlow<()>,
+    ) -> Result<(), StateError> {
+        let mut flow = ControlFlow::Continue(());
+        let mut visit = |found: Option<(u64, VisitorLink)>| {
+            if let Some((user, link)) = found.filter(|_| flow.is_continue()) {
+                flow = each(user, link);
+            }
+            flow
+        };
+        self.ledger.for_each_person(rows, &mut |user, person| {
+            person
+                .links
+                .iter()
+                .try_for_each(|link| visit(Some((user, *link))))
+        })?;
+        self.ledger
+            .buyers
+            .for_each(BUYER_ROWS, rows, &mut |_, buyer| visit(*buyer))?;
+        self.for_each_history(rows, &mut |_, history| {
+            visit(history.user.zip(history.link))
+        })
+    }
+
     /// Visits the key of each user with its links, in no particular order, until `each` breaks. A user occurs
     /// again for each link that comes from an order or a summary.
     ///

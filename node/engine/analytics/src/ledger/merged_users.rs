@@ -51,12 +51,7 @@ impl MergedUsers {
             ..Self::default()
         };
         if !replaceable.is_empty() {
-            view.for_each_user(rows, &mut |user, links| {
-                if links.iter().any(VisitorLink::is_verified) {
-                    replaceable.remove(&user);
-                }
-                ControlFlow::Continue(())
-            })?;
+            remove_verified(&mut replaceable, view, rows)?;
         }
         for alias in aliases {
             let user = merged.find(alias.user);
@@ -106,4 +101,38 @@ impl MergedUsers {
         let all = replaced.map(|(former, _)| *former).chain([current]);
         all.filter(|key| *key != user).collect()
     }
+}
+
+/// Removes the users who have a verified link.
+fn remove_verified(
+    users: &mut IdSet<u64>,
+    view: &SiteView,
+    rows: &dyn RowReader,
+) -> Result<(), StateError> {
+    let mut buyers = IdMap::<u64, IdSet<u64>>::default();
+    view.for_each_link(rows, &mut |user, link| {
+        if link.is_verified() && users.contains(&user) {
+            if link.is_of_buyer() {
+                buyers.entry(link.visitor).or_default().insert(user);
+            } else {
+                users.remove(&user);
+            }
+        }
+        ControlFlow::Continue(())
+    })?;
+    // A device's own users override the links of its buyers.
+    view.for_each_link(rows, &mut |_, link| {
+        if !link.is_of_buyer() {
+            buyers.remove(&link.visitor);
+        }
+        if buyers.is_empty() {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(())
+        }
+    })?;
+    for user in buyers.values().flatten() {
+        users.remove(user);
+    }
+    Ok(())
 }

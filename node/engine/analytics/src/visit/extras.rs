@@ -6,9 +6,7 @@ use super::{details::Details, event_kind::EventKind, hit_sum::HitKind};
 use crate::{Dimension, interner::Interner};
 
 /// The ASCII unit separator, which divides the fields of an item.
-const SEPARATOR: &str = "\u{1f}";
-/// A search for a character is several times faster than one for a string.
-const SEPARATOR_CHAR: char = '\u{1f}';
+const SEPARATOR: char = '\u{1f}';
 
 /// A text field of an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,12 +70,12 @@ impl Details {
 /// Joins the text fields of an item into one dictionary value.
 pub(crate) fn item_text(item: &EventItem) -> String {
     let fields = ItemField::ALL.map(|field| field.of(item).replace(SEPARATOR, " "));
-    fields.join(SEPARATOR)
+    fields.join(SEPARATOR.encode_utf8(&mut [0; 4]))
 }
 
 /// Returns one field of the dictionary value of an item.
 pub fn item_field(text: &str, field: ItemField) -> &str {
-    text.split(SEPARATOR_CHAR)
+    text.split(SEPARATOR)
         .nth(field as usize)
         .unwrap_or_default()
 }
@@ -99,13 +97,13 @@ pub const CAMPAIGN_DIMENSIONS: [Dimension; Acquisition::LEN] = [
 pub fn campaign_text(fields: [&[u8]; Acquisition::LEN]) -> String {
     fields
         .map(|field| String::from_utf8_lossy(field).replace(SEPARATOR, " "))
-        .join(SEPARATOR)
+        .join(SEPARATOR.encode_utf8(&mut [0; 4]))
 }
 
 /// Returns one field of the dictionary value of a campaign, or `None` if the dimension does not describe campaigns.
 #[must_use]
 pub fn campaign_field(text: &str, dimension: Dimension) -> Option<&str> {
-    text.split(SEPARATOR_CHAR)
+    text.split(SEPARATOR)
         .nth(CAMPAIGN_DIMENSIONS.iter().position(|it| *it == dimension)?)
 }
 

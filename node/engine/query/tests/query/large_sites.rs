@@ -1,6 +1,7 @@
 //! Tests of sites with many values, many orders or a long history.
 
 use ringtail_api_model::AnalysisKind;
+use ringtail_query::QueryError;
 use serde_json::{Value, json};
 
 use crate::site::{Hit, TestSite, engine, hit, in_march, rows};
@@ -307,4 +308,34 @@ fn cached_sales_follow_a_late_order_before_and_after_its_checkpoint() {
     site.send(&[late(6)]);
     site.checkpoint_and_roll_up();
     assert_eq!(orders(&site), "Ad: 3\n");
+}
+
+#[test]
+fn the_links_of_exports_take_at_most_half_of_the_memory_for_queries() {
+    let mut site = stored((1..=1_000).map(|number| {
+        hit(START, number, "/")
+            .by_user(format!("user {number}").leak())
+            .later(number)
+    }));
+    site.reports = engine(200_000);
+    let held = [(); 2].map(|()| site.links_for_export().unwrap().unwrap());
+    assert_eq!(site.reports.memory().used(), 68_000);
+    assert!(matches!(
+        site.links_for_export(),
+        Err(QueryError::MemoryInUse)
+    ));
+    drop(held);
+    assert_eq!(site.reports.memory().used(), 0);
+
+    // The people are omitted only if waiting for the other query would not help.
+    for (bytes_max, is_omitted) in [(100_000, false), (80_000, true)] {
+        site.reports = engine(bytes_max);
+        let query = site.reports.memory().reservation();
+        query.grow(50_000).unwrap();
+        match site.links_for_export() {
+            Ok(None) if is_omitted => {}
+            Err(QueryError::MemoryInUse) if !is_omitted => {}
+            other => panic!("{bytes_max} bytes: {other:?}"),
+        }
+    }
 }

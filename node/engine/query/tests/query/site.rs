@@ -614,6 +614,11 @@ impl TestSite {
         Ok(serde_json::to_value(response).unwrap())
     }
 
+    pub(crate) fn links_for_export(&self) -> Result<Option<ringtail_scan::UserLinks>, QueryError> {
+        self.reports
+            .links_for_export(&self.state.view(), &self.rows)
+    }
+
     /// Runs an analysis, by default for March 2026.
     pub(crate) fn analysis(&self, kind: AnalysisKind, body: Value) -> Value {
         self.try_analysis(kind, body, &|| false).unwrap()

@@ -1,6 +1,6 @@
 //! All links of a site as they were at one time. Later queries add the changes since then.
 
-use std::{ops::ControlFlow, sync::Arc};
+use std::{mem::take, ops::ControlFlow, sync::Arc};
 
 use ringtail_analytics::{MergedUsers, SiteView, block::VisitorLink};
 use ringtail_proto::{LogIndex, MemoryBudget, Reservation, RowReader};
@@ -9,7 +9,7 @@ use super::table::{Link, LinkTable};
 use crate::{ScanError, cache::Derived};
 
 /// The approximate memory that a link takes.
-const LINK_BYTES: usize = 90;
+pub(super) const LINK_BYTES: usize = 90;
 
 /// All links of a site.
 #[derive(Debug)]
@@ -38,15 +38,10 @@ impl AllLinks {
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<Self, ScanError> {
         let (memory, mut reserved) = (budget.reservation(), Ok(()));
-        let (mut links, mut aliases) = (Vec::new(), Vec::new());
-        view.for_each_user(rows, &mut |user, own_links| {
-            for link in own_links {
-                match link.as_alias(user) {
-                    Some(alias) => aliases.push(alias),
-                    None => links.push((*link, user)),
-                }
-            }
-            reserved = memory.grow(own_links.len() * LINK_BYTES);
+        let mut links = Vec::new();
+        view.for_each_link(rows, &mut |user, link| {
+            links.push((link, user));
+            reserved = memory.grow(size_of::<Link>());
             if reserved.is_err() || is_cancelled() {
                 ControlFlow::Break(())
             } else {
@@ -57,8 +52,15 @@ impl AllLinks {
             return Err(ScanError::Cancelled);
         }
         reserved?;
+        links.sort_unstable_by_key(|(link, _)| (link.visitor, link.is_of_buyer()));
+        // A device's own users take precedence, because a server may know the same people under other ids.
+        links.dedup_by(|(link, _), (kept, _)| {
+            link.visitor == kept.visitor && link.is_of_buyer() && !kept.is_of_buyer()
+        });
         links.shrink_to_fit();
-        links.sort_unstable_by_key(|(link, _)| link.visitor);
+        memory.resize(links.len() * LINK_BYTES)?;
+        let aliases = Vec::from_iter(links.iter().filter_map(|(link, user)| link.as_alias(*user)));
+        links.retain(|(link, user)| link.as_alias(*user).is_none());
         let merged = MergedUsers::resolve(aliases, view, rows)?;
         let table = LinkTable::new(&links, &merged, view, rows)?;
         memory.grow(table.period_bytes())?;
@@ -69,6 +71,13 @@ impl AllLinks {
             merged,
             memory,
         })
+    }
+
+    /// Frees the memory that only [`Self::changes`] and the search for a user's visitors need.
+    pub(super) fn keep_only_lookups(&mut self) {
+        let freed_bytes =
+            take(&mut self.links).len() * (size_of::<Link>() + size_of::<(u64, u64)>());
+        self.memory.shrink_to(self.memory.bytes() - freed_bytes);
     }
 
     /// Returns the current links of the visitors who have changed since these were read, or `None` if all links must be read again.

@@ -15,7 +15,7 @@ use crate::{
     cell::{Span, day_of, first_hour, month_of},
 };
 
-/// The limits on what is joined. They do not affect any result.
+/// The limits on the days that are joined and on the size of their blocks. They do not affect any result.
 #[derive(Clone, Copy, Debug)]
 pub struct JoinLimits {
     /// A day with fewer events is not worth the space.
