@@ -6,7 +6,7 @@ use std::{
     thread,
 };
 
-use anyhow::ensure;
+use anyhow::{Context as _, ensure};
 use reqwest::Method;
 use ringtail_checkpoint::{CheckpointStore as _, EmbeddedOptions, EmbeddedStore};
 use ringtail_harness::{
@@ -16,10 +16,13 @@ use ringtail_harness::{
 use ringtail_proto::GroupId;
 use serde_json::{Value, json};
 
-use crate::support::{
-    PARTITIONS, TestNode, WITHOUT_ARCHIVE,
-    ring::{SITE, ring_of_three, ring_of_three_with, send, wait_for_count, wait_until},
-    serve, wait_for, wait_long_for,
+use crate::{
+    ring_verify::archived_files,
+    support::{
+        PARTITIONS, TestNode, WITHOUT_ARCHIVE,
+        ring::{SITE, ring_of_three, ring_of_three_with, send, wait_for_count},
+        serve, wait_for, wait_long_for,
+    },
 };
 
 /// Archives events within seconds, and checks all files continuously.
@@ -160,22 +163,24 @@ async fn damaged_store_and_archive_are_found_and_repaired_without_an_operator() 
     let (mut nodes, token) = ring_of_three_with(SCRUBBING).await;
     send_large_history(&nodes[0], 60).await;
     wait_for_count(&nodes[0], &token, 60).await;
-    let archived = |data: &Path| files_below(&data.join("archive"), "table=events");
-    wait_until(async || !archived(nodes[0].data.path()).is_empty()).await;
+    let object = wait_for(async || {
+        archived_files(&nodes[0], &token)
+            .pop()
+            .context("the events are not archived")
+    })
+    .await;
     let address = nodes[0].peer.clone();
     let data = nodes.remove(0).terminate().await;
     let table = damage_store(data.path());
-    let object = archived(data.path()).remove(0);
+
     let intact = fs::read(&object).unwrap();
     flip_bit(&object, intact.len() / 2);
     let node = TestNode::start_with(data, &["--peer", &address], SCRUBBING);
     wait_for_finding(&nodes[0], &token, "store_damaged").await;
     wait_for_count(&node, &token, 60).await;
     wait_for(async || {
-        ensure!(
-            !table.exists() && fs::read(&object)? == intact,
-            "not repaired"
-        );
+        ensure!(!table.exists(), "the store is not repaired");
+        ensure!(fs::read(&object)? == intact, "the archive is not repaired");
         Ok(())
     })
     .await;

@@ -157,15 +157,19 @@ async fn count_by_sql(node: &TestNode) -> Option<i64> {
     Some(client.query_one(statement, &[]).await.ok()?.get(0))
 }
 
+/// Returns the files of events that the archive lists. A node that loses its leadership can also leave a file that belongs to no
+/// list, and which is therefore never checked or repaired.
+pub(crate) fn archived_files(node: &TestNode, token: &str) -> Vec<PathBuf> {
+    let (_, archive) = run(node, token, &["archive", "ls"]);
+    let mut found = files_below(&node.path("archive"), "table=events");
+    let name = |file: &Path| file.file_name().unwrap().to_str().unwrap().to_owned();
+    found.retain(|file| archive.to_string().contains(&name(file)));
+    found
+}
+
 /// Sends a page view, and returns the archive file that receives it.
 async fn archive_view(node: &TestNode, number: u64) -> PathBuf {
-    let listed = || {
-        let (_, archive) = run(node, &node.token(), &["archive", "ls"]);
-        let mut found = files_below(&node.path("archive"), "table=events");
-        let name = |file: &Path| file.file_name().unwrap().to_str().unwrap().to_owned();
-        found.retain(|file| archive.to_string().contains(&name(file)));
-        found
-    };
+    let listed = || archived_files(node, &node.token());
     let before = listed();
     send(node, &node.token(), number).await;
     wait_for(async || {

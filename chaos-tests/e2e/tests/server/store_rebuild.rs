@@ -17,7 +17,9 @@ use crate::{
     ring_damage::{
         damage_store, flip_bit, node_with_site, open_store, send_large_history, wait_for_finding,
     },
-    ring_verify::{WITHOUT_SCRUB, state_hashes, wait_for_replacement, wait_until_verified},
+    ring_verify::{
+        WITHOUT_SCRUB, archived_files, state_hashes, wait_for_replacement, wait_until_verified,
+    },
     support::{
         TestNode, WITHOUT_ARCHIVE,
         ring::{SITE, restart_all, ring_of_three_with, send, send_to, wait_for_count, wait_until},
@@ -231,7 +233,7 @@ async fn damaged_ring(damage: impl Fn(usize, &Path)) -> (Vec<TestNode>, String, 
     send_large_history(&nodes[0], 60).await;
     for node in &nodes {
         wait_for_count(node, &token, 60).await;
-        wait_until(async || !files_below(node.data.path(), "table=events").is_empty()).await;
+        wait_until(async || !archived_files(node, &token).is_empty()).await;
     }
     let hashes = state_hashes(&nodes[0], &token).await;
     (
