@@ -1,6 +1,6 @@
 //! The search for stored hours that lost values under the limit before feature level 11.
 
-use ringtail_proto::{HourStart, RowReader, SiteRow};
+use ringtail_proto::{EventExtras, HourStart, RowReader, SiteRow};
 
 use super::{StateError, load::read_site_row, value_caps::ValueLimit};
 use crate::{
@@ -43,12 +43,14 @@ pub fn has_capped_hours(rows: &dyn RowReader) -> Result<bool, StateError> {
     Ok(false)
 }
 
-/// Returns true if a rollup shows that its period has fewer events than an hour can have values.
+/// Returns true if a rollup shows that its period has too few events to reach the limit, even if each has the most items.
 fn has_few_events(row: SiteRow, rows: &dyn RowReader) -> Result<bool, StateError> {
     let rollup = rows
         .get(row)?
         .and_then(|bytes| DimensionRollup::decode(&bytes, Dimension::Total).ok());
-    Ok(rollup.is_some_and(|it| it.table.sum().events <= ValueLimit::Low.values_max() as u64))
+    Ok(rollup.is_some_and(|it| {
+        it.table.sum().events <= (ValueLimit::Low.values_max() / EventExtras::ITEMS_MAX) as u64
+    }))
 }
 
 fn is_capped(row: SiteRow, rows: &dyn RowReader) -> Result<bool, StateError> {

@@ -2,7 +2,7 @@
 //! exact.
 
 use ringtail_analytics::{Dimension, has_capped_hours};
-use ringtail_proto::{EventFlags, UnixMillis};
+use ringtail_proto::{EventFlags, EventItem, UnixMillis};
 
 use super::support::{HOUR, Hit, MINUTE, MONDAY, TestSite, settings, view};
 
@@ -238,4 +238,24 @@ fn a_raised_limit_outlasts_a_restart_and_capped_hours_are_found() {
         site.checkpoint();
         assert_eq!(has_capped_hours(&site.rows).unwrap(), is_capped);
     }
+}
+
+#[test]
+fn a_capped_hour_is_found_on_a_day_with_few_events_and_many_items() {
+    let mut site = TestSite::with_settings(settings(30));
+    for list in 0..51 {
+        let mut hit = Hit {
+            uses_extras: true,
+            ..view(1 + list, MONDAY, "/")
+        };
+        hit.extras.items.extend((0..200).map(|number| EventItem {
+            id: format!("{list}-{number}"),
+            ..EventItem::default()
+        }));
+        site.apply(&[hit]);
+    }
+    site.apply(&[view(1, MONDAY + 48 * HOUR, "/")]);
+    site.checkpoint();
+    site.join_days(usize::MAX);
+    assert!(has_capped_hours(&site.rows).unwrap());
 }
