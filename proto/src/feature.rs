@@ -175,4 +175,8 @@ features! {
         /// The lists of visitors and the descriptions of joined days.
         JoinedSupplements,
     }
+    15 => {
+        /// A row for each visitor with a user, by which a query reads only the users of its period.
+        LinkIndex,
+    }
 }

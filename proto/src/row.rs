@@ -50,11 +50,13 @@ pub enum SiteRow {
     Buyer(u64),
     /// The record that an order has expired, by the hash of one of its ids.
     ExpiredOrder(u64),
+    /// The index of the links of one visitor id or user key. The second number distinguishes the rows of an id.
+    LinkIndex(u64, u64),
 }
 
 impl SiteRow {
     /// The key that sorts after all others.
-    pub const LAST: Self = Self::ExpiredOrder(u64::MAX);
+    pub const LAST: Self = Self::LinkIndex(u64::MAX, u64::MAX);
 }
 
 /// An update or deletion of one row.

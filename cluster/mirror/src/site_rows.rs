@@ -18,7 +18,10 @@ const HOT: (SiteRow, SiteRow) = (SiteRow::Hot(u8::MIN), SiteRow::Hot(u8::MAX));
 const HOURS: (SiteRow, SiteRow) = (SiteRow::Rows(FIRST), SiteRow::HourRollup(LAST));
 const IDS: (SiteRow, SiteRow) = (SiteRow::Ids(FIRST, LogIndex(0)), SiteRow::IdFilter(LAST));
 /// Imported lines, the ledger and the ids of events with their own time.
-const OTHERS: (SiteRow, SiteRow) = (SiteRow::Lines(FIRST, FIRST), SiteRow::LAST);
+const OTHERS: (SiteRow, SiteRow) = (
+    SiteRow::Lines(FIRST, FIRST),
+    SiteRow::ExpiredOrder(u64::MAX),
+);
 
 /// A row and its value, or `None` if the row was removed.
 pub(crate) type RowUpdate = (SiteRow, Option<Bytes>);
@@ -41,8 +44,8 @@ pub(crate) enum Remainder {
 }
 
 impl SiteRows {
-    /// Selects all mirrored rows of a site. Day and month rollups are excluded, because they are derived from hourly
-    /// rollups.
+    /// Selects all mirrored rows of a site. Day and month rollups and the link index are excluded, because each
+    /// replica derives them from other rows.
     fn all(reader: SiteReader) -> Self {
         let ranges = [HOT, HOURS, IDS, OTHERS].into();
         Self {
@@ -215,6 +218,7 @@ fn mirrored_rows(changed: &BTreeSet<Bytes>) -> Result<VecDeque<SiteRow>, StoreEr
             SiteRow::Site
                 | SiteRow::DayRollup(..)
                 | SiteRow::MonthRollup(..)
+                | SiteRow::LinkIndex(..)
                 | SiteRow::ChangeRecord(..)
         );
         if is_mirrored {
@@ -233,7 +237,7 @@ mod tests {
 
     const SITE: SiteGeneration = SiteGeneration::first(SiteId(7));
     const HOUR: HourStart = HourStart(3_600_000);
-    const PRESENT: [SiteRow; 8] = [
+    const PRESENT: [SiteRow; 9] = [
         SiteRow::Site,
         SiteRow::Hot(3),
         SiteRow::Rows(HOUR),
@@ -242,6 +246,7 @@ mod tests {
         SiteRow::Ids(HOUR, LogIndex(5)),
         SiteRow::IdFilter(HOUR),
         SiteRow::ChangeRecord(LogIndex(5), 0),
+        SiteRow::LinkIndex(1, 0),
     ];
 
     fn reader() -> SiteReader {
@@ -286,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn full_read_excludes_day_rollups_and_change_records() {
+    fn full_read_excludes_derived_rows_and_change_records() {
         let expect = [
             (SiteRow::Hot(3), true),
             (SiteRow::Rows(HOUR), true),
@@ -333,7 +338,12 @@ mod tests {
         let read_rows = |rows: &dyn Fn() -> Result<SiteRows, StoreError>| {
             read(|| rows().expect("the keys are valid"))
         };
-        let keys = changed(&[SiteRow::Site, SiteRow::HourRollup(HOUR), gone]);
+        let keys = changed(&[
+            SiteRow::Site,
+            SiteRow::LinkIndex(1, 0),
+            SiteRow::HourRollup(HOUR),
+            gone,
+        ]);
         let found = read_rows(&|| SiteRows::changed(reader(), &keys));
         assert_eq!(found, [(SiteRow::HourRollup(HOUR), true), (gone, false)]);
         let keys = changed(&[

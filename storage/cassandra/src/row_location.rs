@@ -76,8 +76,8 @@ pub(super) struct RowLocation {
 }
 
 impl RowLocation {
-    /// Returns the location of a site row, or `None` if it is not mirrored: day and month rollups, which are derived
-    /// from hour rollups, and change records.
+    /// Returns the location of a site row, or `None` if it is not mirrored: change records, and the rows that
+    /// each replica derives from others.
     pub(super) fn for_row(site: SiteGeneration, row: SiteRow) -> Option<Self> {
         let (kind, hour, number) = match row {
             SiteRow::Site => (SITE, None, 0),
@@ -98,7 +98,10 @@ impl RowLocation {
             SiteRow::ExpiredOrder(key) => (EXPIRED_ORDER, Some(spread(key)), key as i64),
             SiteRow::ExpiredSales(end) => (EXPIRED_SALES, Some(end), 0),
             SiteRow::TimedIds(hour, index) => (TIMED_IDS, Some(hour), index.0 as i64),
-            SiteRow::DayRollup(..) | SiteRow::MonthRollup(..) | SiteRow::ChangeRecord(..) => {
+            SiteRow::DayRollup(..)
+            | SiteRow::MonthRollup(..)
+            | SiteRow::LinkIndex(..)
+            | SiteRow::ChangeRecord(..) => {
                 return None;
             }
         };
@@ -248,6 +251,7 @@ mod tests {
             SiteRow::DayRollup(HourStart(0), 1),
             SiteRow::MonthRollup(HourStart(0), 1),
             SiteRow::ChangeRecord(LogIndex(1), 0),
+            SiteRow::LinkIndex(1, 0),
         ] {
             assert_eq!(RowLocation::for_row(site, row), None);
         }

@@ -34,6 +34,7 @@ const TIMED_IDS: u8 = 18;
 const SUMMARIES: u8 = 19;
 const BUYER: u8 = 20;
 const EXPIRED_ORDER: u8 = 21;
+const LINK_INDEX: u8 = 22;
 
 /// The key of one row of a group. Keys sort by kind, then by site and generation, then by the remaining fields. The
 /// site rows of all sites in a group are therefore adjacent, and so are all rollups of one site generation.
@@ -139,6 +140,7 @@ pub(crate) const fn kind_of(row: SiteRow) -> u8 {
         SiteRow::Summaries(..) => SUMMARIES,
         SiteRow::Buyer(..) => BUYER,
         SiteRow::ExpiredOrder(..) => EXPIRED_ORDER,
+        SiteRow::LinkIndex(..) => LINK_INDEX,
     }
 }
 
@@ -184,6 +186,10 @@ pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
             SiteRow::ExpiredOrder(u64::MIN),
             SiteRow::ExpiredOrder(u64::MAX),
         )),
+        LINK_INDEX => Some((
+            SiteRow::LinkIndex(u64::MIN, u64::MIN),
+            SiteRow::LinkIndex(u64::MAX, u64::MAX),
+        )),
         TIMED_IDS => Some((
             SiteRow::TimedIds(FIRST, LogIndex(u64::MIN)),
             SiteRow::TimedIds(LAST, LogIndex(u64::MAX)),
@@ -220,6 +226,10 @@ fn put_row(bytes: &mut BytesMut, row: SiteRow) {
         | SiteRow::ExpiredOrder(hash) => bytes.put_u64(hash),
         SiteRow::ImportedTotals(date, number) => {
             put_hour(bytes, date);
+            bytes.put_u64(number);
+        }
+        SiteRow::LinkIndex(id, number) => {
+            bytes.put_u64(id);
             bytes.put_u64(number);
         }
         SiteRow::ChangeRecord(index, number) => {
@@ -273,6 +283,7 @@ fn take_row(kind: u8, bytes: &mut &[u8]) -> Option<SiteRow> {
         VISITOR => SiteRow::Visitor(bytes.try_get_u64().ok()?),
         EXPIRED_SALES => SiteRow::ExpiredSales(take_hour(bytes)?),
         SUMMARIES => SiteRow::Summaries(bytes.try_get_u64().ok()?),
+        LINK_INDEX => SiteRow::LinkIndex(bytes.try_get_u64().ok()?, bytes.try_get_u64().ok()?),
         BUYER => SiteRow::Buyer(bytes.try_get_u64().ok()?),
         EXPIRED_ORDER => SiteRow::ExpiredOrder(bytes.try_get_u64().ok()?),
         TIMED_IDS => SiteRow::TimedIds(take_hour(bytes)?, LogIndex(bytes.try_get_u64().ok()?)),

@@ -25,6 +25,7 @@ mod import_resume;
 mod imported_totals;
 mod imports;
 mod ingest;
+mod link_index;
 mod logs;
 mod memory;
 mod names;

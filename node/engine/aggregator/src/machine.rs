@@ -8,7 +8,7 @@ use std::{
 use ringtail_analytics::{
     GenerationState, RollUpError, RowError, RuleSetError, SiteHeader, StateError, archived_visits,
     block::{JoinLimits, join_days},
-    check_rollups, roll_up,
+    build_link_index, check_link_index, check_rollups, roll_up,
 };
 use ringtail_partition::{
     ApplyAt, DirtyState, ReplicaHash, SiteChange, SiteMachine, SiteMachineError, SiteMachineState,
@@ -23,6 +23,10 @@ use crate::shared_rules::shared_rules;
 
 /// The maximum number of days that one background job rolls up, so that it never occupies a thread for long.
 const ROLL_UP_DAYS_MAX: usize = 2;
+/// A site with fewer links gets no link index, because a query reads all of them in a few milliseconds.
+const INDEXED_LINKS_MIN: usize = 1_000;
+/// The number of rows that one background job adds to a link index.
+const LINK_INDEX_STEP_ROWS: usize = 20_000;
 
 /// The site machine that builds site states from log entries. By default it joins no days.
 #[derive(Clone, Default)]
@@ -33,7 +37,8 @@ pub struct Aggregator {
 }
 
 impl Aggregator {
-    /// Creates a machine that also [joins finished days](join_days), as far as the features of its ring allow.
+    /// Creates a machine that also [joins finished days](join_days) and [indexes links](build_link_index),
+    /// as far as the features of its ring allow.
     pub fn joining_days(has_feature: impl Fn(Feature) -> bool + Send + Sync + 'static) -> Self {
         Self {
             has_feature: Some(Arc::new(has_feature)),
@@ -66,8 +71,13 @@ impl SiteMachine for Aggregator {
             return Ok(Vec::new());
         };
         let (zone, key) = (&header.zone, header.sketch_key);
-        let writes = roll_up(rows, zone, hot_from, key, ROLL_UP_DAYS_MAX).map_err(roll_up_error)?;
+        let mut writes =
+            roll_up(rows, zone, hot_from, key, ROLL_UP_DAYS_MAX).map_err(roll_up_error)?;
         let has_feature = |feature| self.has_feature.as_ref().is_some_and(|has| has(feature));
+        if writes.is_empty() && has_feature(Feature::LinkIndex) {
+            writes = build_link_index(rows, INDEXED_LINKS_MIN, LINK_INDEX_STEP_ROWS)
+                .map_err(state_error)?;
+        }
         if writes.is_empty() && has_feature(Feature::JoinedDays) {
             let _turn = self.joining.lock();
             let limits = JoinLimits {
@@ -84,6 +94,13 @@ impl SiteMachine for Aggregator {
         rows: &dyn RowReader,
         from: HourStart,
     ) -> Result<Option<(Vec<RowWrite>, HourStart)>, SiteMachineError> {
+        if from == HourStart(i64::MIN) {
+            // The link index belongs to no month, so it takes the first step.
+            return Ok(Some((
+                check_link_index(rows).map_err(state_error)?,
+                HourStart(i64::MIN + 1),
+            )));
+        }
         match SiteHeader::load(rows).map_err(state_error)? {
             Some(header) => check_rollups(rows, &header, from).map_err(roll_up_error),
             None => Ok(None),

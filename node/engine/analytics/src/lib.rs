@@ -70,9 +70,10 @@ pub use daily_totals::{DailyTotals, Tally, TotalsAccuracy, TotalsColumn, TotalsR
 pub use dimension::Dimension;
 pub use goal::{Goal, GoalRules, GoalTrigger};
 pub use ledger::{
-    Alias, CopyStatus, ExpiredPurchase, ExpiredVisit, MergedUsers, OrderAttributes, OrderSender,
-    ReportingCurrency, Sale, SaleOrigin, SalesKind, SalesTotal, Summary, SummaryContent,
-    TOTALS_ID_BITS, TotalsCatalog, VisitorHistory,
+    Alias, CopyStatus, ExpiredPurchase, ExpiredVisit, Link, LinkIndex, LinkReach, MergedUsers,
+    OrderAttributes, OrderSender, ReportingCurrency, Sale, SaleOrigin, SalesKind, SalesTotal,
+    Summary, SummaryContent, TOTALS_ID_BITS, TotalsCatalog, VisitorHistory, build_link_index,
+    check_link_index, remove_overridden,
 };
 pub use money::Money;
 pub use ringtail_proto::VisitTotals;

@@ -78,6 +78,8 @@ pub(crate) struct SpanResult {
     pub(crate) errors: Vec<f64>,
     /// An upper bound on the number of values in remainder rows.
     pub(crate) remainder_values: u64,
+    /// An upper bound on the events that a named row has lost to the remainder.
+    pub(crate) missing_events_max: u64,
     /// The number of overflow events that the filters could not examine.
     pub(crate) overflow_events: u64,
     /// True if the scan found more visitors than the sums can count exactly.
@@ -242,6 +244,7 @@ impl SpanResult {
             rows: Vec::new(),
             errors: vec![0.0; plan.metrics.len()],
             remainder_values: 0,
+            missing_events_max: 0,
             overflow_events: 0,
             exceeds_exact_sums: false,
             is_empty_total: false,

@@ -97,11 +97,11 @@ impl SalesCounter<'_> {
     /// Returns the rows with sales. Their other metrics are absent.
     fn count(&self) -> Result<SpanResult, QueryError> {
         let (plan, visits) = (self.plan, self.visits);
-        let _permit = visits.lane.acquire(visits.site.id, visits.is_cancelled)?;
+        visits.enter_lane(None)?;
         let mut result = SpanResult::empty(plan, Denominators::default(), GroupVisitors::default());
         let labeler = Labeler::new(plan, visits.source);
         let currency = visits.site.currency.as_ref().map(|currency| currency.code);
-        for ((bucket, values), sums) in self.sums(&mut result)?.take() {
+        for ((bucket, values), sums) in self.sums(&mut result)?.take()? {
             let metrics = plan
                 .metrics
                 .iter()

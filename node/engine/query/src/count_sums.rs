@@ -21,6 +21,8 @@ use crate::{
 
 /// The length of the day on which clocks go forward.
 const SHORTEST_DAY_MS: i64 = 23 * HOUR_MS;
+/// A shorter period contains no month.
+const SHORTEST_MONTH_MS: i64 = 28 * SHORTEST_DAY_MS;
 
 impl SpanResult {
     /// Counts a span from the sums of the given granularity. With `retained`, the sums cover only the expired days, and
@@ -81,8 +83,9 @@ impl SpanResult {
                 (bucket.start, bucket.end.min(sums_end)),
                 spans_a_day(bucket.start, bucket.end),
             );
-            let (mut rows, remainder_values) = counter.rows(summed)?;
-            result.remainder_values += remainder_values;
+            let (mut rows, bounds) = counter.rows(summed)?;
+            result.remainder_values += bounds.values;
+            result.missing_events_max = result.missing_events_max.max(bounds.events_per_row);
             if let Some(target) = currency
                 && rows
                     .values()
@@ -141,6 +144,14 @@ type Times = (UnixMillis, UnixMillis);
 /// The non-empty cells of a period, by the values of their rows.
 type RowCells = BTreeMap<Vec<RowValue>, Cell>;
 
+/// Upper bounds on the data of a bucket that is in its remainder.
+#[derive(Default)]
+struct RemainderBounds {
+    values: u64,
+    /// The events that belong to one named row.
+    events_per_row: u64,
+}
+
 /// The per-value cells of one bucket.
 enum BucketValues {
     Cells(Arc<CellTable>),
@@ -161,6 +172,21 @@ impl BucketValues {
         match self {
             Self::Cells(table) => table.remainder().map(|rest| (rest.values, &rest.cell)),
             Self::Listed(_, rest) => (!is_empty(rest)).then_some((1, rest)),
+        }
+    }
+
+    /// Returns the bounds of the remainder. Without the number of truncated `levels`, a row can lack the whole remainder.
+    fn bounds(&self, levels: Option<u64>) -> RemainderBounds {
+        let Some((values, rest)) = self.remainder() else {
+            return RemainderBounds::default();
+        };
+        let events_per_row = match (self, levels) {
+            (Self::Cells(table), Some(levels)) => table.missing_events_max(levels),
+            _ => rest.events,
+        };
+        RemainderBounds {
+            values,
+            events_per_row,
         }
     }
 
@@ -201,9 +227,9 @@ struct SumCounter<'a> {
 }
 
 impl SumCounter<'_> {
-    /// Returns the rows of a period, and an upper bound on the number of values in their remainder.
-    fn rows(&self, (start, end): Times) -> Result<(RowCells, u64), QueryError> {
-        let (mut rows, mut remainder_values) = (RowCells::new(), 0);
+    /// Returns the rows of a period, and the bounds of their remainder.
+    fn rows(&self, (start, end): Times) -> Result<(RowCells, RemainderBounds), QueryError> {
+        let (mut rows, mut bounds) = (RowCells::new(), RemainderBounds::default());
         match (
             self.plan.cell_dimension().and_then(|value| value.dimension),
             &self.plan.filters.single,
@@ -213,7 +239,8 @@ impl SumCounter<'_> {
             (Some(dimension), Some(filter)) => {
                 let table = self.table((start, end), dimension)?;
                 rows.insert(Vec::new(), table.matching_cell(filter)?);
-                remainder_values = table.remainder().map_or(0, |(values, _)| values);
+                // The row sums an unknown number of spellings.
+                bounds = table.bounds(None);
             }
             (Some(dimension), None) => {
                 let table = self.table((start, end), dimension)?;
@@ -223,14 +250,17 @@ impl SumCounter<'_> {
                         .iter()
                         .map(|(value, cell)| (vec![RowValue::Text(value.clone())], cell.clone())),
                 );
-                if let Some((values, cell)) = table.remainder() {
+                if let Some((_, cell)) = table.remainder() {
                     rows.insert(vec![RowValue::Remainder], cell.clone());
-                    remainder_values = values;
                 }
+                // Hours, days and months are truncated one after another. An expired day can keep fewer values.
+                let levels = 2 + u64::from(end.0 - start.0 >= SHORTEST_MONTH_MS);
+                bounds = table
+                    .bounds((start.0 >= self.cells.source.expired_before().0).then_some(levels));
             }
         }
         rows.retain(|_, cell| !is_empty(cell));
-        Ok((rows, remainder_values))
+        Ok((rows, bounds))
     }
 
     /// Replaces each day's revenue in other currencies with its value at the mean rate of that day's orders, or else at the table's.

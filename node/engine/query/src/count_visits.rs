@@ -1,13 +1,16 @@
 //! Computes result rows by scanning a site's visits event by event. Supports any filter, dimension combination and
 //! range.
 
-use std::{ops::Range, sync::Arc};
+use std::{
+    ops::Range,
+    sync::{Arc, OnceLock},
+};
 
 use ringtail_analytics::{ReportingCurrency, SiteView};
 use ringtail_proto::{RowReader, UnixMillis};
 use ringtail_scan::{
-    Field, Filter, Measure, People, RevenueConverter, RunOnThreads, Scan, ScanCache, ScanError,
-    ScanLimits, ScanQuery, ScanResult, ScanSource, UserLinks,
+    Field, Filter, Measure, PassMember, People, RevenueConverter, RunOnThreads, Scan, ScanCache,
+    ScanError, ScanLimits, ScanQuery, ScanResult, ScanSource,
 };
 
 use crate::{
@@ -15,7 +18,7 @@ use crate::{
     count::SpanResult,
     engine::Attempt,
     error::QueryError,
-    lane::ScanLane,
+    lane::{ScanLane, ScanPermit, SharedPeriod},
     metric::measures,
     plan::{QueryPlan, Span},
     result_cache::ResultCache,
@@ -25,6 +28,8 @@ use crate::{
 
 /// A span with more events is scanned in the slow lane.
 const FAST_EVENTS_MAX: u64 = 1_500_000;
+/// A scan with more conditions shares no pass, because it would delay the others.
+const SHARING_CONDITIONS_MAX: usize = 8;
 /// Up to this multiple of the events that are counted exactly, a report scans visits if its sums lack values or precision.
 const SCANNED_EVENTS_FACTOR: u64 = 20;
 
@@ -36,6 +41,8 @@ pub(crate) struct VisitCounter<'a> {
     pub(crate) scans: &'a ScanCache,
     pub(crate) results: &'a ResultCache,
     pub(crate) lane: &'a ScanLane,
+    /// Held from the first scan to the end of the attempt, so that a query waits only once.
+    pub(crate) permit: OnceLock<ScanPermit>,
     /// Ranges with at most this many events are counted exactly, even without `include.exact`.
     pub(crate) exact_events_max: u64,
     pub(crate) limits: ScanLimits,
@@ -73,8 +80,33 @@ impl VisitCounter<'_> {
             }
             let has_sums =
                 self.prefers_sums(plan, events) && span.range.is_hour_aligned(self.source.zone());
-            self.count_uncached(plan, span, has_sums.then_some(cells))
+            // Short scans share the cached blocks instead of a pass.
+            let period = (self.attempt == Attempt::Slow
+                && plan.filters.to_filter().conditions() <= SHARING_CONDITIONS_MAX)
+                .then_some(SharedPeriod {
+                    start: span.range.start,
+                    events,
+                });
+            let permit = self.enter_lane(period)?;
+            self.count_uncached(
+                plan,
+                span,
+                has_sums.then_some(cells),
+                period.map(|_| &permit.member),
+            )
         })
+    }
+
+    /// Waits for a permit unless the query has one. With a `period`, it can share the permit and its passes with other queries.
+    pub(crate) fn enter_lane(
+        &self,
+        period: Option<SharedPeriod>,
+    ) -> Result<&ScanPermit, QueryError> {
+        if let Some(permit) = self.permit.get() {
+            return Ok(permit);
+        }
+        let permit = self.lane.acquire(self.site.id, period, self.is_cancelled)?;
+        Ok(self.permit.get_or_init(|| permit))
     }
 
     /// Returns whether a span has so many events that sums are used even if they lack values or precision.
@@ -114,15 +146,15 @@ impl VisitCounter<'_> {
         plan: &QueryPlan,
         span: &Span,
         sums: Option<&CellReader<'_>>,
+        member: Option<&PassMember>,
     ) -> Result<ScanOutcome, QueryError> {
-        let _permit = self.lane.acquire(self.site.id, self.is_cancelled)?;
         let scanner = self.scanner(plan, &span.range.millis());
         match scanner.and_then(|scanner| {
             SpanScan {
                 counter: self,
                 plan,
                 span,
-                scanner,
+                scanner: Scanner { member, ..scanner },
                 sums,
             }
             .run()
@@ -179,7 +211,7 @@ impl VisitCounter<'_> {
         if buckets.is_empty() {
             return Ok(None);
         }
-        let _permit = self.lane.acquire(self.site.id, self.is_cancelled)?;
+        self.enter_lane(None)?;
         let fields = Vec::from_iter(plan.values.iter().map(|value| value.field.clone()));
         let measures = plan
             .metrics
@@ -217,13 +249,6 @@ impl VisitCounter<'_> {
         }
     }
 
-    /// Returns the links between the site's visitors and users.
-    pub(crate) fn user_links(&self) -> Result<Arc<UserLinks>, QueryError> {
-        self.scan_source()
-            .user_links()
-            .map_err(|error| self.scan_error(error))
-    }
-
     /// Loads the users, and the histories of the visits in some ranges.
     pub(crate) fn people(
         &self,
@@ -237,6 +262,7 @@ impl VisitCounter<'_> {
     fn scanner(&self, plan: &QueryPlan, range: &Range<i64>) -> Result<Scanner<'_>, QueryError> {
         Ok(Scanner {
             counter: self,
+            member: None,
             source: self.scan_source(),
             people: plan
                 .needs_people()
@@ -261,6 +287,7 @@ impl VisitCounter<'_> {
     ) -> Result<Scanner<'_>, QueryError> {
         Ok(Scanner {
             counter: self,
+            member: None,
             source: self.scan_source(),
             people: (!with_history.is_empty())
                 .then(|| self.people(with_history))
@@ -304,6 +331,7 @@ pub(crate) struct Scanner<'a> {
     pub(crate) people: Option<Arc<People>>,
     converter: Option<Arc<RevenueConverter>>,
     counts_visitors: bool,
+    member: Option<&'a PassMember>,
 }
 
 impl Scanner<'_> {
@@ -331,6 +359,7 @@ impl Scanner<'_> {
             converter: self.converter.as_ref(),
             merged_into,
             counts_visitors: self.counts_visitors,
+            member: self.member,
         };
         if query.measures.is_empty()
             && let Some(counts) = self.cached_counts(query)

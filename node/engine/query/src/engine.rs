@@ -1,7 +1,7 @@
 //! The resources that the queries of a node share, and the choice of the lane in which a query runs.
 
 use std::{
-    sync::{Arc, Mutex, TryLockError},
+    sync::{Arc, Mutex, OnceLock, TryLockError},
     thread::{scope, sleep},
     time::Duration,
 };
@@ -9,7 +9,7 @@ use std::{
 use ringtail_analytics::SiteView;
 use ringtail_proto::{MemoryBudget, RowReader};
 use ringtail_runtime::{pause_for_urgent, run_in_background, run_urgent};
-use ringtail_scan::{Filter, ScanCache, ScanError, ScanLimits, UserLinks};
+use ringtail_scan::{Filter, LinkSource, ScanCache, ScanError, ScanLimits, UserLinks};
 
 use crate::{
     QueryError, ReplicaView, SiteInfo, cache::TableCache, cells::CellReader,
@@ -43,6 +43,8 @@ pub struct ReportEngine {
     pub window_bytes: usize,
     /// The memory in which a scan counts distinct visitors and users.
     pub ids_bytes_max: usize,
+    /// The size up to which all links of a site can be cached. Queries look up the users of a larger site.
+    pub links_bytes_max: usize,
     tables: TableCache,
     scans: ScanCache,
     /// The part of the budget for compiled patterns, which a query also holds while it waits.
@@ -82,6 +84,7 @@ impl ReportEngine {
             exact_events_max: 500_000,
             window_bytes: (query_bytes_max / 8 / slow.limits.threads.max(2)).min(WINDOW_BYTES_MAX),
             ids_bytes_max: query_bytes_max / 5 * 3,
+            links_bytes_max: query_bytes_max / 3,
             tables: TableCache::new(cache_bytes_max as u64 / 4),
             patterns: scans.memory().child(query_bytes_max / 2),
             exports: scans.memory().child(query_bytes_max),
@@ -99,7 +102,7 @@ impl ReportEngine {
         self.scans.memory()
     }
 
-    /// Loads the links between a site's visitors and users for an export. They count towards the memory for queries until they are
+    /// Loads all links of a site without a link index for an export. They count towards the memory for queries until they are
     /// dropped. Returns `None` if they alone exceed it.
     ///
     /// # Errors
@@ -109,17 +112,20 @@ impl ReportEngine {
         view: &SiteView,
         rows: &dyn RowReader,
     ) -> Result<Option<UserLinks>, QueryError> {
-        let to_query_error = |error| match error {
-            ScanError::Rows(error) => error.into(),
-            _ => QueryError::MemoryInUse,
-        };
-        let bytes_max = self.memory().bytes_max();
-        match UserLinks::load(view, rows, &self.exports, &|| false).map_err(to_query_error)? {
+        let (bytes_max, source) = (
+            self.memory().bytes_max(),
+            LinkSource {
+                view,
+                rows,
+                memory: &self.exports,
+                is_cancelled: &|| false,
+            },
+        );
+        match source.load_all() {
             // Loading takes more memory than holding the links, so the share of exports is checked afterwards.
-            Some(links) if self.exports.used() <= bytes_max / 2 => Ok(Some(links)),
-            None if UserLinks::bytes_to_load(view, rows).map_err(to_query_error)? > bytes_max => {
-                Ok(None)
-            }
+            Ok(links) if self.exports.used() <= bytes_max / 2 => Ok(Some(links)),
+            Err(ScanError::Rows(error)) => Err(error.into()),
+            Err(_) if source.bytes_of_all().is_ok_and(|bytes| bytes > bytes_max) => Ok(None),
             _ => Err(QueryError::MemoryInUse),
         }
     }
@@ -209,6 +215,7 @@ impl ReportEngine {
             rows: request.replica.rows,
             scans: &self.scans,
             results: &self.results,
+            permit: OnceLock::new(),
             lane,
             limits: ScanLimits {
                 rows_max: lane.limits.rows_max,
@@ -216,6 +223,7 @@ impl ReportEngine {
                     .then_some(read_bytes_max.min(FAST_READ_BYTES_MAX)),
                 window_bytes: self.window_bytes.max(1),
                 ids_bytes_max: self.ids_bytes_max / threads,
+                links_bytes_max: self.links_bytes_max,
             },
             exact_events_max: self.exact_events_max,
             attempt,

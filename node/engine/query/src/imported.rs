@@ -73,7 +73,7 @@ impl TotalsCounter<'_> {
             return Ok(());
         };
         let visits = self.visits;
-        let _permit = visits.lane.acquire(visits.site.id, visits.is_cancelled)?;
+        visits.enter_lane(None)?;
         let mut sums = ImportedSums::default();
         for day in &days {
             match day.bucket {

@@ -1,12 +1,13 @@
 //! Admission control for scans. Small scans never wait for large ones, and no site can take all permits of a lane.
 
 use std::{
-    sync::{Condvar, Mutex, PoisonError},
-    thread::available_parallelism,
+    sync::{Arc, Condvar, Mutex, PoisonError},
+    thread::{ThreadId, available_parallelism, current, sleep},
     time::Duration,
 };
 
-use ringtail_proto::SiteId;
+use ringtail_proto::{SiteId, UnixMillis};
+use ringtail_scan::{PassGroup, PassMember};
 
 use crate::{count::ROWS_MAX, error::QueryError};
 
@@ -18,6 +19,12 @@ const THREADS_MAX: usize = 4;
 /// The maximum number of waiting scans per site, enough for several dashboards. Each one blocks a thread that other
 /// sites need.
 const WAITING_MAX: usize = 64;
+/// The maximum number of scans that share a permit.
+const SHARING_SCANS_MAX: u64 = 8;
+/// The limit on the events that the scans of one permit count in all. They finish together, so a longer pass could make all of them time out.
+const SHARED_EVENTS_MAX: u64 = 200_000_000;
+/// How long the first request of a view waits for the others.
+const GATHER_DELAY: Duration = Duration::from_millis(10);
 
 /// Limits the concurrency of scans up to a given size.
 pub(crate) struct ScanLane {
@@ -25,15 +32,38 @@ pub(crate) struct ScanLane {
     /// The number of scans that occupy all processors, which is the limit per site. The limit for all sites together is
     /// twice as high.
     site_scans_max: usize,
-    scans: Mutex<Scans>,
-    freed: Condvar,
+    queue: Arc<Queue>,
 }
 
-/// The site of each running and waiting scan.
+#[derive(Default)]
+struct Queue {
+    scans: Mutex<Scans>,
+    changed: Condvar,
+}
+
 #[derive(Default)]
 struct Scans {
-    running: Vec<SiteId>,
-    waiting: Vec<SiteId>,
+    running: Vec<Running>,
+    /// The site and the thread of each waiting scan, in the order of arrival.
+    waiting: Vec<(SiteId, ThreadId)>,
+}
+
+/// The scans that hold one permit.
+struct Running {
+    site: SiteId,
+    group: Arc<PassGroup>,
+    holders: usize,
+    /// The start of the period of the scans that may join.
+    start: Option<UnixMillis>,
+    /// The events that further scans may count. A scan that leaves returns none, so a group cannot hold the permit indefinitely.
+    events_left: u64,
+}
+
+/// A period whose scans can share their passes.
+#[derive(Clone, Copy)]
+pub(crate) struct SharedPeriod {
+    pub(crate) start: UnixMillis,
+    pub(crate) events: u64,
 }
 
 /// The resource limits of one scan.
@@ -46,9 +76,10 @@ pub(crate) struct LaneLimits {
 }
 
 /// A permit to run a scan. It is released on drop.
-pub(crate) struct ScanPermit<'a> {
-    lane: &'a ScanLane,
-    site: SiteId,
+pub(crate) struct ScanPermit {
+    queue: Arc<Queue>,
+    group: Arc<PassGroup>,
+    pub(crate) member: PassMember,
 }
 
 impl ScanLane {
@@ -74,49 +105,114 @@ impl ScanLane {
         Self {
             limits,
             site_scans_max: processors().div_ceil(limits.threads),
-            scans: Mutex::default(),
-            freed: Condvar::new(),
+            queue: Arc::default(),
         }
     }
 
-    /// Waits for a permit. Fails if the site has too many waiting scans or the query is cancelled first.
+    /// Waits for a permit. If none is free, a scan with a `period` can share one with others of that period. Fails if the site has
+    /// too many waiting scans or the query is cancelled first.
     pub(crate) fn acquire(
         &self,
         site: SiteId,
+        period: Option<SharedPeriod>,
         is_cancelled: &dyn Fn() -> bool,
-    ) -> Result<ScanPermit<'_>, QueryError> {
-        let own = |sites: &[SiteId]| sites.iter().filter(|other| **other == site).count();
-        let site_scans_max = self.site_scans_max;
-        let mut scans = self.scans.lock().unwrap_or_else(PoisonError::into_inner);
-        while own(&scans.running) >= site_scans_max || scans.running.len() >= 2 * site_scans_max {
-            if own(&scans.waiting) >= WAITING_MAX {
-                return Err(QueryError::TooManyConcurrent);
+    ) -> Result<ScanPermit, QueryError> {
+        let permit = self.wait(site, period, is_cancelled)?;
+        if period.is_some() {
+            sleep(GATHER_DELAY);
+        }
+        permit
+            .member
+            .wait_for_turn(is_cancelled)
+            .map_err(|_| QueryError::TimedOut)?;
+        Ok(permit)
+    }
+
+    /// Waits behind the site's earlier scans, so that a view's first requests do not time out behind its later ones.
+    fn wait(
+        &self,
+        site: SiteId,
+        period: Option<SharedPeriod>,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<ScanPermit, QueryError> {
+        let (own, queue) = ((site, current().id()), &self.queue);
+        let mut scans = queue.scans.lock().unwrap_or_else(PoisonError::into_inner);
+        scans.waiting.push(own);
+        let outcome = loop {
+            let ahead = scans
+                .waiting
+                .iter()
+                .take_while(|it| **it != own)
+                .filter(|(it, _)| *it == site)
+                .count();
+            let running = scans.running.iter().filter(|it| it.site == site).count();
+            let is_free = ahead + running < self.site_scans_max
+                && scans.running.len() < 2 * self.site_scans_max;
+            if let Some(group) = scans.admit(site, period, is_free) {
+                break Ok(ScanPermit {
+                    queue: Arc::clone(queue),
+                    member: group.join(),
+                    group,
+                });
+            }
+            if ahead >= WAITING_MAX {
+                break Err(QueryError::TooManyConcurrent);
             }
             if is_cancelled() {
-                return Err(QueryError::TimedOut);
+                break Err(QueryError::TimedOut);
             }
-            scans.waiting.push(site);
-            let waited = self.freed.wait_timeout(scans, POLL_INTERVAL);
-            (scans, _) = waited.unwrap_or_else(PoisonError::into_inner);
-            remove_one(&mut scans.waiting, site);
-        }
-        scans.running.push(site);
-        Ok(ScanPermit { lane: self, site })
+            (scans, _) = queue
+                .changed
+                .wait_timeout(scans, POLL_INTERVAL)
+                .unwrap_or_else(PoisonError::into_inner);
+        };
+        scans.waiting.retain(|it| *it != own);
+        queue.changed.notify_all();
+        outcome
     }
 }
 
-impl Drop for ScanPermit<'_> {
+impl Scans {
+    /// Takes a permit if one is free, or else a place in a shared one. Returns the permit's group.
+    fn admit(
+        &mut self,
+        site: SiteId,
+        period: Option<SharedPeriod>,
+        is_free: bool,
+    ) -> Option<Arc<PassGroup>> {
+        let events = period
+            .map_or(0, |it| it.events)
+            .clamp(SHARED_EVENTS_MAX / SHARING_SCANS_MAX, SHARED_EVENTS_MAX);
+        let running = if is_free {
+            self.running.push(Running {
+                site,
+                group: Arc::default(),
+                holders: 0,
+                start: period.map(|it| it.start),
+                events_left: SHARED_EVENTS_MAX,
+            });
+            self.running.last_mut()?
+        } else {
+            let start = Some(period?.start);
+            self.running
+                .iter_mut()
+                .find(|it| it.site == site && it.start == start && it.events_left >= events)?
+        };
+        (running.holders, running.events_left) =
+            (running.holders + 1, running.events_left - events);
+        Some(Arc::clone(&running.group))
+    }
+}
+
+impl Drop for ScanPermit {
     fn drop(&mut self) {
-        let scans = self.lane.scans.lock();
+        let scans = self.queue.scans.lock();
         let mut scans = scans.unwrap_or_else(PoisonError::into_inner);
-        remove_one(&mut scans.running, self.site);
-        self.lane.freed.notify_all();
-    }
-}
-
-fn remove_one(sites: &mut Vec<SiteId>, site: SiteId) {
-    if let Some(position) = sites.iter().position(|other| *other == site) {
-        sites.swap_remove(position);
+        scans.running.retain_mut(|it| {
+            it.holders -= usize::from(Arc::ptr_eq(&it.group, &self.group));
+            it.holders > 0
+        });
+        self.queue.changed.notify_all();
     }
 }
 
@@ -131,8 +227,8 @@ mod tests {
     use super::*;
 
     /// Takes all permits that a site can get without waiting.
-    fn fill(lane: &ScanLane, site: u64) -> Vec<ScanPermit<'_>> {
-        iter::from_fn(|| lane.acquire(SiteId(site), &|| true).ok()).collect()
+    fn fill(lane: &ScanLane, site: u64) -> Vec<ScanPermit> {
+        iter::from_fn(|| lane.acquire(SiteId(site), None, &|| true).ok()).collect()
     }
 
     #[test]
@@ -157,12 +253,13 @@ mod tests {
                     let _ = waiting_sender.send(());
                     false
                 };
-                scope.spawn(move || assert!(lane.acquire(SiteId(1), &is_cancelled).is_ok()));
+                scope.spawn(move || assert!(lane.acquire(SiteId(1), None, &is_cancelled).is_ok()));
                 waiting_receiver
                     .recv()
                     .expect("the thread reports that it is waiting");
             }
-            let [own, other] = [1, 2].map(|site| lane.acquire(SiteId(site), &|| true).map(drop));
+            let [own, other] =
+                [1, 2].map(|site| lane.acquire(SiteId(site), None, &|| true).map(drop));
             drop(taken);
             assert!(matches!(
                 (own, other),
@@ -172,20 +269,41 @@ mod tests {
     }
 
     #[test]
-    fn scan_waits_for_a_free_permit() {
+    fn scans_of_one_site_and_period_share_a_permit_as_far_as_their_size_allows() {
+        for (events, sharing) in [(2_000_000, 8), (60_000_000, 3), (900_000_000, 1)] {
+            let mut scans = Scans::default();
+            let mut admit = |site, start, is_free| {
+                scans.admit(
+                    SiteId(site),
+                    Some(SharedPeriod {
+                        start: UnixMillis(start),
+                        events,
+                    }),
+                    is_free,
+                )
+            };
+            let first = admit(1, 0, true).expect("the lane is empty");
+            assert!(admit(1, 7, false).is_none());
+            assert!(admit(2, 0, false).is_none());
+            let others = iter::from_fn(|| admit(1, 0, false)).filter(|it| Arc::ptr_eq(it, &first));
+            assert_eq!(1 + others.count(), sharing);
+        }
+    }
+
+    #[test]
+    fn a_freed_permit_goes_to_the_scan_that_has_waited() {
         let lane = ScanLane::fast();
         let mut taken = fill(&lane, 1);
         let (waiting_sender, waiting_receiver) = channel();
         thread::scope(|scope| {
-            let late = scope.spawn(|| {
-                lane.acquire(SiteId(1), &|| waiting_sender.send(()).is_err())
-                    .is_ok()
-            });
+            let late =
+                scope.spawn(|| lane.acquire(SiteId(1), None, &|| waiting_sender.send(()).is_err()));
             waiting_receiver
                 .recv()
                 .expect("the thread reports that it is waiting");
             taken.pop();
-            assert!(late.join().expect("the thread does not panic"));
+            assert!(fill(&lane, 1).is_empty());
+            assert!(late.join().expect("the thread does not panic").is_ok());
         });
     }
 }

@@ -5,9 +5,11 @@ use std::{
     ops::{ControlFlow, Range},
 };
 
-use ringtail_analytics::{Dimension, OrderAttributes, Sale, SaleOrigin, Summary, SummaryContent};
+use ringtail_analytics::{
+    Dimension, LinkReach, OrderAttributes, Sale, SaleOrigin, Summary, SummaryContent,
+};
 use ringtail_proto::{Text, UnixMillis};
-use ringtail_scan::{Field, Filter, HistoryField, People};
+use ringtail_scan::{Field, Filter, HistoryField, Identity, People};
 
 use crate::{
     QueryError, ReplicaView,
@@ -143,6 +145,13 @@ impl VisitCounter<'_> {
         let Some(People { links, .. }) = scanner.people.as_deref() else {
             return Ok(summaries);
         };
+        let identity = |origin: &SaleOrigin, sale: &Sale| {
+            Identity::of_event(&sale.user_id, origin.visitor.0, origin.time.0, None)
+        };
+        let ids = new.iter().map(|(origin, sale)| identity(origin, sale).id());
+        let links = links
+            .of(&self.scan_source(), ids, LinkReach::Users)
+            .map_err(|error| self.scan_error(error))?;
         let mut values =
             ValuesByOrder::from_iter(new.iter().map(|(origin, _)| (origin.mark, BTreeSet::new())));
         for range in ranges {
@@ -155,13 +164,8 @@ impl VisitCounter<'_> {
                     needed_until_ms: sale.time.0,
                     content: SummaryContent::Order(OrderAttributes {
                         keys: self.source.order_keys(&sale.order_id, self.rows)?,
-                        user: Some(links.person_of_event(
-                            &sale.user_id,
-                            origin.visitor.0,
-                            origin.time.0,
-                            None,
-                        ))
-                        .filter(|person| *person != origin.visitor.0),
+                        user: Some(identity(origin, sale).person(&links))
+                            .filter(|person| *person != origin.visitor.0),
                         values: values.into_iter().collect(),
                     }),
                     user_id: Some(sale.user_id.clone()).filter(|id| !id.is_empty()),

@@ -299,6 +299,10 @@ impl ResponseBuilder<'_> {
             interval: plan.interval.map(|interval| interval.name().to_owned()),
             time_labels: has_time_labels.then(|| labels(&plan.main)),
             remainder: self.remainder(result),
+            missing_events_max: results()
+                .map(|result| result.missing_events_max)
+                .max()
+                .filter(|_| has_remainder),
             goals: self.goals(source),
             notes: notes.into_iter().map(str::to_owned).collect(),
             ..StatsMetadata::default()

@@ -3,10 +3,10 @@
 use std::{hash::BuildHasher, mem::take, sync::Arc};
 
 use hashbrown::{DefaultHashBuilder, HashTable};
-use ringtail_analytics::{Sale, SalesTotal};
+use ringtail_analytics::{LinkReach, Sale, SalesTotal};
 use ringtail_api_model::Metric;
 use ringtail_proto::{EventItem, Reservation, Text};
-use ringtail_scan::{Field, Filter, UserLinks};
+use ringtail_scan::{Field, Filter, Identity, People};
 use smallvec::SmallVec;
 
 use crate::{
@@ -17,6 +17,8 @@ use crate::{
 /// The approximate memory of a row, and of one of its buyers.
 const ROW_BYTES: usize = 1_000;
 const BUYER_BYTES: usize = 16;
+/// The number of buyers whose users are looked up together.
+const BUYERS_PER_BATCH: usize = 4_096;
 
 /// The bucket and the values of a row.
 type RowKey = (usize, Vec<RowValue>);
@@ -30,7 +32,9 @@ pub(crate) struct SalesRows<'a> {
     sums_items: bool,
     has_cycles: bool,
     /// Loaded if the plan counts buyers.
-    links: Option<Arc<UserLinks>>,
+    people: Option<Arc<People>>,
+    /// The buyers who are not in their rows yet, with the positions of those rows.
+    buyers: Vec<(usize, Identity)>,
     rows: Vec<(RowKey, SalesSums)>,
     /// The hash of each row's key, and its position.
     positions: HashTable<(u64, usize)>,
@@ -58,10 +62,11 @@ impl<'a> SalesRows<'a> {
                 .iter()
                 .any(|it| matches!(it, Metric::ItemQuantity | Metric::ItemRevenue)),
             has_cycles: plan.values.iter().any(|value| value.cycle.is_some()),
-            links: plan
+            buyers: Vec::new(),
+            people: plan
                 .metrics
                 .contains(&Metric::Buyers)
-                .then(|| visits.user_links())
+                .then(|| visits.people(&[]))
                 .transpose()?,
             rows: Vec::new(),
             positions: HashTable::new(),
@@ -157,9 +162,29 @@ impl<'a> SalesRows<'a> {
     ) -> Result<(), QueryError> {
         let (_, sums) = self.rows.get_mut(position).expect("rows are never removed");
         sums.add(sale, items, self.visits.site.currency.as_ref());
-        if let Some(buyer) = self.links.as_ref().and_then(|links| links.buyer(sale)) {
+        if self.people.is_some() {
+            self.buyers
+                .extend(Identity::of_buyer(sale).map(|it| (position, it)));
+        }
+        if self.buyers.len() == BUYERS_PER_BATCH {
+            self.add_buyers()?;
+        }
+        Ok(())
+    }
+
+    fn add_buyers(&mut self) -> Result<(), QueryError> {
+        let Some(people) = &self.people else {
+            return Ok(());
+        };
+        let ids = self.buyers.iter().map(|(_, it)| it.id());
+        let links = people
+            .links
+            .of(&self.visits.scan_source(), ids, LinkReach::Users)
+            .map_err(|error| self.visits.scan_error(error))?;
+        for (position, buyer) in self.buyers.drain(..) {
+            let (_, sums) = self.rows.get_mut(position).expect("rows are never removed");
             let capacity = sums.buyers.capacity();
-            sums.buyers.push(buyer);
+            sums.buyers.push(buyer.person(&links));
             if sums.buyers.capacity() > capacity {
                 self.memory
                     .grow((sums.buyers.capacity() - capacity) * BUYER_BYTES)?;
@@ -219,7 +244,8 @@ impl<'a> SalesRows<'a> {
     }
 
     /// Removes the rows. Their memory stays reserved.
-    pub(crate) fn take(&mut self) -> Vec<(RowKey, SalesSums)> {
-        take(&mut self.rows)
+    pub(crate) fn take(&mut self) -> Result<Vec<(RowKey, SalesSums)>, QueryError> {
+        self.add_buyers()?;
+        Ok(take(&mut self.rows))
     }
 }

@@ -54,6 +54,8 @@ pub(crate) enum DerivedKey {
     Excerpt(Excerpt, Range<i64>, LogIndex),
     VisitIndex(Range<i64>, RangeVersion),
     AllLinks(LinksVersion),
+    /// The start of the site's list of changed links.
+    LookupCount(LogIndex),
 }
 
 /// The version of the ledger from which links were read.
@@ -108,9 +110,10 @@ impl DerivedValues {
             | DerivedKey::OrderGroups(..)
             | DerivedKey::Selection(..)
             | DerivedKey::Excerpt(..) => &self.of_days,
-            DerivedKey::VisitIndex(..) | DerivedKey::VisitNumbers(..) | DerivedKey::AllLinks(_) => {
-                &self.of_history
-            }
+            DerivedKey::VisitIndex(..)
+            | DerivedKey::VisitNumbers(..)
+            | DerivedKey::AllLinks(_)
+            | DerivedKey::LookupCount(_) => &self.of_history,
         }
     }
 

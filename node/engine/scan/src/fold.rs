@@ -225,22 +225,18 @@ impl<'a> ScanFold<'a> {
             return;
         };
         let mut links_if_shared = None;
-        if let Some(people) = &self.visits.people {
+        if let Some(links) = self.visits.links.as_deref() {
             visit.history = self.visits.history(first);
             if self.with_users {
                 self.tallies.rows.users.clear();
-                self.tallies
-                    .rows
-                    .users
-                    .push(people.links.person(first.segment));
+                self.tallies.rows.users.push(links.person(first.segment));
                 if !self.needs_events {
-                    self.tallies.rows.users.extend(
-                        people
-                            .links
-                            .users_during(first.segment.visitor, first.segment.run),
-                    );
-                } else if people.links.is_shared(first.segment.visitor) {
-                    links_if_shared = Some(&*people.links);
+                    self.tallies
+                        .rows
+                        .users
+                        .extend(links.users_during(first.segment.visitor, first.segment.run));
+                } else if links.is_shared(first.segment.visitor) {
+                    links_if_shared = Some(links);
                 }
                 self.tallies.rows.has_users_by_event = links_if_shared.is_some();
             }

@@ -2,19 +2,16 @@
 
 mod window;
 
-use std::{
-    ops::{ControlFlow, Range},
-    sync::Arc,
-};
+use std::ops::Range;
 
 use ringtail_analytics::{
-    DAY_MS,
+    DAY_MS, LinkReach,
     block::{IdMap, IdSet},
 };
-use ringtail_proto::Reservation;
+use ringtail_proto::{LogIndex, Reservation};
 
 use crate::{
-    HistoryField, ScanError, ScanSource, UserLinks,
+    HistoryField, ScanError, ScanSource, SiteLinks, UserLinks,
     visit_index::{IndexedVisit, VisitIndex},
     windows::overlaps,
 };
@@ -24,8 +21,9 @@ const SUMMARY_BYTES: usize = 160;
 
 /// All visits of a site's people.
 pub(crate) struct History {
-    links: Arc<UserLinks>,
-    index: VisitIndex,
+    pub(crate) index: VisitIndex,
+    /// See [`UserLinks::base_version`]. It is `None` if each window looks up its own links.
+    links_version: Option<LogIndex>,
     /// See [`UserLinks::changed_visitors`].
     changed: IdSet<u64>,
     summarized: IdMap<u64, Vec<SummarizedVisits>>,
@@ -45,37 +43,41 @@ impl History {
     /// Loads at least the visits of the people who are active in some periods.
     pub(crate) fn load(
         source: &ScanSource<'_>,
-        links: Arc<UserLinks>,
+        links: &SiteLinks,
         periods: &[Range<i64>],
     ) -> Result<Self, ScanError> {
-        let (mut summarized, memory, mut reserved) =
-            (IdMap::<_, Vec<_>>::default(), source.reserve(0)?, Ok(()));
-        source
-            .view
-            .for_each_history(source.rows, &mut |summary, history| {
-                if let Some((period, first)) = history.period.zip(history.first_visit.clone())
-                    && history.visits > 0
-                {
-                    let known = summarized
-                        .entry(links.person_of(summary.visitor, history))
-                        .or_insert_with(|| Vec::with_capacity(1));
-                    known.push(SummarizedVisits {
-                        visitor: summary.visitor,
-                        period,
-                        count: history.visits,
-                        first,
-                    });
-                    reserved = memory.grow(SUMMARY_BYTES);
-                }
-                reserved.map_or(ControlFlow::Break(()), ControlFlow::Continue)
-            })?;
-        reserved?;
+        // The visit numbers of a block can be cached only under a version of all links.
+        let all = links.try_load_all(source)?;
+        let (mut summarized, memory) = (IdMap::<_, Vec<_>>::default(), source.reserve(0)?);
+        links.for_each_history(source, |person, summary, history| {
+            if let Some((period, first)) = history.period.zip(history.first_visit.clone())
+                && history.visits > 0
+            {
+                let known = summarized
+                    .entry(person)
+                    .or_insert_with(|| Vec::with_capacity(1));
+                known.push(SummarizedVisits {
+                    visitor: summary.visitor,
+                    period,
+                    count: history.visits,
+                    first,
+                });
+                memory.grow(SUMMARY_BYTES)?;
+            }
+            Ok(())
+        })?;
         let index = VisitIndex::load(source, |filter| {
             periods.iter().try_for_each(|period| {
                 // A visit can overlap a short period without having an event in it.
                 let around = period.start.saturating_sub(DAY_MS)..period.end;
                 source.for_each_visitor_list(&around, |list| {
-                    for entry in list.entries.iter().filter(|it| overlaps(it.run(), period)) {
+                    let entries = list.entries.iter().filter(|it| overlaps(it.run(), period));
+                    let links = links.of(
+                        source,
+                        entries.clone().map(|it| it.owner),
+                        LinkReach::Devices,
+                    )?;
+                    for entry in entries {
                         filter.add(entry.owner);
                         links
                             .users_of(entry.owner)
@@ -86,8 +88,8 @@ impl History {
             })
         })?;
         Ok(Self {
-            changed: links.changed_visitors(),
-            links,
+            changed: all.map(|it| it.changed_visitors()).unwrap_or_default(),
+            links_version: all.map(|it| it.base_version()),
             index,
             summarized,
             _memory: memory,
@@ -97,13 +99,14 @@ impl History {
     /// Replaces the contents of `runs` with the first visit of each run of a person's visitors, in order.
     fn find_runs<'a>(
         &'a self,
+        links: &UserLinks,
         user: Option<u64>,
         visitors: &[u64],
         runs: &mut Vec<IndexedVisit<'a>>,
     ) {
         self.index.find_visits(visitors, runs);
-        if user.is_some() && visitors.iter().any(|it| self.links.is_shared(*it)) {
-            runs.retain(|(it, _)| self.links.user_at(it.owner, it.run()) == user);
+        if user.is_some() && visitors.iter().any(|it| links.is_shared(*it)) {
+            runs.retain(|(it, _)| links.user_at(it.owner, it.run()) == user);
         }
         runs.dedup_by(|later, first| {
             let is_same_run =

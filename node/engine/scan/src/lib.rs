@@ -61,5 +61,5 @@ pub use people::People;
 pub use query::{Measure, ScanError, ScanQuery, ScanResult, ScanRow};
 pub use revenue_converter::RevenueConverter;
 pub use source::{RunOnThreads, ScanLimits, ScanSource};
-pub use user_links::UserLinks;
-pub use walk::Scan;
+pub use user_links::{Identity, LinkSource, LookupCount, SiteLinks, UserLinks};
+pub use walk::{PassGroup, PassMember, Scan};

@@ -5,12 +5,12 @@
 
 use std::{ops::Range, sync::Arc};
 
-use crate::{ScanError, ScanSource, UserLinks, history::History};
+use crate::{ScanError, ScanSource, SiteLinks, history::History};
 
 /// The users of a site's visits, and optionally their histories.
 pub struct People {
     /// The links between visitors and users.
-    pub links: Arc<UserLinks>,
+    pub links: SiteLinks,
     pub(crate) history: Option<History>,
 }
 
@@ -23,10 +23,19 @@ impl People {
         source: &ScanSource<'_>,
         with_history: &[Range<i64>],
     ) -> Result<Arc<Self>, ScanError> {
-        let links = source.user_links()?;
+        let links = SiteLinks::open(source)?;
         let history = (!with_history.is_empty())
-            .then(|| History::load(source, Arc::clone(&links), with_history))
+            .then(|| History::load(source, &links, with_history))
             .transpose()?;
         Ok(Arc::new(Self { links, history }))
+    }
+
+    /// Returns the memory that the people hold, including cached data.
+    pub(crate) fn reserved_bytes(&self) -> usize {
+        self.links.all().map_or(0, |it| it.reserved_bytes())
+            + self
+                .history
+                .as_ref()
+                .map_or(0, |it| it.index.reserved_bytes())
     }
 }

@@ -123,6 +123,11 @@ impl ScanQuery {
         self.group_by.iter().any(&predicate) || self.filter.uses_field(predicate)
     }
 
+    /// Returns whether the filter and the groups use no field of events.
+    pub(crate) fn has_only_visit_fields(&self) -> bool {
+        self.filter.split().1.is_everything() && !self.group_by.iter().any(Field::is_event_field)
+    }
+
     /// Returns one of the descriptions that the query reads.
     pub(crate) fn description(&self) -> Option<Description> {
         let mut found = self.group_by.iter().find_map(Field::description);

@@ -9,7 +9,7 @@ use ringtail_analytics::block::{Excerpt, IdSet, JoinedHours, VisitBlock};
 use ringtail_proto::Reservation;
 
 use crate::{
-    Field, ScanError, ScanQuery, ScanSource,
+    ScanError, ScanQuery, ScanSource,
     cache::{Derived, DerivedKey, ENTRY_BYTES},
     evaluator::SegmentMatch,
 };
@@ -30,27 +30,34 @@ impl Derived for Selection {
     }
 }
 
-/// The selections of one scan.
+/// The selections of one pass.
 pub(crate) struct Selections<'a> {
     source: &'a ScanSource<'a>,
-    query: &'a ScanQuery,
+    queries: Vec<&'a ScanQuery>,
     /// The key of the conditions on visits.
     filter: u128,
-    /// Whether the filter and the groups use no field of events.
+    /// Whether the queries use no field of events.
     has_only_visit_fields: bool,
 }
 
 impl<'a> Selections<'a> {
-    /// Returns `None` if the scan is short, or has no condition on visits.
-    pub(crate) fn new(source: &'a ScanSource<'a>, query: &'a ScanQuery) -> Option<Self> {
-        let (of_visits, of_events) = query.filter.split();
-        let is_useful = source.limits.read_bytes_max.is_none() && !of_visits.is_everything();
-        Some(Self {
+    /// Returns `None` if the pass is short, or if its queries have no conditions on visits or different ones.
+    pub(crate) fn new(source: &'a ScanSource<'a>, queries: Vec<&'a ScanQuery>) -> Option<Self> {
+        let mut keys = queries.iter().map(|it| {
+            Some(it.filter.split().0)
+                .filter(|it| !it.is_everything())?
+                .key()
+        });
+        let filter = source
+            .limits
+            .read_bytes_max
+            .is_none()
+            .then(|| keys.next()?)??;
+        keys.all(|key| key == Some(filter)).then(|| Self {
             source,
-            query,
-            filter: is_useful.then(|| of_visits.key())??,
-            has_only_visit_fields: of_events.is_everything()
-                && !query.group_by.iter().any(Field::is_event_field),
+            filter,
+            has_only_visit_fields: queries.iter().all(|it| it.has_only_visit_fields()),
+            queries,
         })
     }
 
@@ -71,7 +78,10 @@ impl<'a> Selections<'a> {
             None => load(),
             Some(it)
                 if self.has_only_visit_fields
-                    && self.query.columns(&joined.range, true).is_empty() =>
+                    && self
+                        .queries
+                        .iter()
+                        .all(|query| query.columns(&joined.range, true).is_empty()) =>
             {
                 Ok(Some(Arc::clone(&it.block)))
             }
@@ -81,12 +91,12 @@ impl<'a> Selections<'a> {
         }
     }
 
-    /// Caches the selection of a block, given the prefilter's result for each of its segments.
+    /// Caches the selection of a block, given the prefilter's results of a query that has only fields of visits.
     pub(crate) fn insert(&self, block: &VisitBlock, passes: &[SegmentMatch]) {
         let selected = passes.iter().filter(|it| **it != SegmentMatch::No).count();
         let Some(checksum) = block
             .joined_checksum()
-            .filter(|_| self.has_only_visit_fields && selected <= passes.len() / REDUCTION_MIN)
+            .filter(|_| selected <= passes.len() / REDUCTION_MIN)
         else {
             return;
         };

@@ -9,13 +9,13 @@ use std::{
 };
 
 use ringtail_analytics::{
-    HOUR_MS, RowError, StateError,
-    block::{BlockSegment, Excerpt, HotBlocks, VisitBlock},
+    HOUR_MS, LinkReach, RowError, StateError,
+    block::{BlockSegment, ColumnSet, Excerpt, HotBlocks, VisitBlock},
 };
 use ringtail_proto::{HourStart, Reservation, SiteRow, UnixMillis};
 
 use crate::{
-    People, RevenueConverter, ScanError, ScanSource,
+    People, RevenueConverter, ScanError, ScanSource, UserLinks,
     cache::Derived,
     excerpts::DerivedBlocks,
     refs::ValueRef,
@@ -34,7 +34,8 @@ pub(crate) struct SiteVisits {
     near: Range<i64>,
     pub(crate) period: Range<i64>,
     pub(crate) range: Range<i64>,
-    pub(crate) people: Option<Arc<People>>,
+    /// Links that cover the needed segments, if the query counts people.
+    pub(crate) links: Option<Arc<UserLinks>>,
     /// If this is set, scans sum revenue in the reporting currency.
     pub(crate) converter: Option<Arc<RevenueConverter>>,
     /// Identifies the stored runs that have a newer version in memory. Its blocks were moved to `blocks`.
@@ -57,7 +58,7 @@ impl SiteVisits {
             near: 0..0,
             period: 0..0,
             range: 0..0,
-            people: None,
+            links: None,
             converter: None,
             hot: HotBlocks::default(),
             histories: Vec::new(),
@@ -88,7 +89,7 @@ impl SiteVisits {
             near: plan.near,
             period: plan.period,
             range: plan.range,
-            people: people.cloned(),
+
             converter: converter.cloned(),
             hot,
             ..Self::empty(source)
@@ -104,10 +105,44 @@ impl SiteVisits {
             Excerpt::LongRuns
         };
         visits.complete_runs(source, excerpt)?;
-        if let Some(history) = people.and_then(|people| people.history.as_ref()) {
-            history.number_visits(&mut visits, source)?;
+        if let Some(people) = people {
+            let links = visits.load_links(source, people)?;
+            if let Some(history) = &people.history {
+                history.number_visits(&mut visits, &links, source)?;
+            }
+            visits.links = Some(links);
         }
         Ok(visits)
+    }
+
+    fn load_links(
+        &self,
+        source: &ScanSource<'_>,
+        people: &People,
+    ) -> Result<Arc<UserLinks>, ScanError> {
+        if let Some(all) = people.links.all() {
+            return Ok(Arc::clone(all));
+        }
+        let mut ids = Vec::new();
+        for (index, block) in self.blocks.iter().enumerate() {
+            block
+                .unpack(&ColumnSet::default())
+                .map_err(row_error_for(block))?;
+            for segment in block
+                .segments()
+                .iter()
+                .filter(|it| self.is_needed(index, it))
+            {
+                ids.push(segment.visitor);
+                ids.extend(Some(segment.owner()).filter(|it| *it != segment.visitor));
+            }
+        }
+        let reach = if people.history.is_some() {
+            LinkReach::Devices
+        } else {
+            LinkReach::Users
+        };
+        people.links.of(source, ids, reach)
     }
 
     /// Adds the excerpts into which the window's stored runs extend.

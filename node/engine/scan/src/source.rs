@@ -9,9 +9,8 @@ use ringtail_analytics::{SiteView, block::VisitBlock};
 use ringtail_proto::{Generation, Reservation, RowReader, SiteGeneration};
 
 use crate::{
-    ScanCache, ScanError, UserLinks,
-    cache::{Derived, DerivedKey, LinksVersion},
-    user_links::AllLinks,
+    ScanCache, ScanError,
+    cache::{Derived, DerivedKey},
 };
 
 /// Runs a function on each available thread and waits for all of them.
@@ -48,37 +47,11 @@ pub struct ScanLimits {
     pub window_bytes: usize,
     /// The memory in which each thread counts distinct ids. With less, a scan needs more passes.
     pub ids_bytes_max: usize,
+    /// The size up to which all links of a site with a link index can be loaded. It does not affect results.
+    pub links_bytes_max: usize,
 }
 
 impl ScanSource<'_> {
-    /// Returns the links between the site's visitors and users.
-    ///
-    /// # Errors
-    /// Fails if they exceed a limit, a row cannot be read, or the query is cancelled.
-    pub fn user_links(&self) -> Result<Arc<UserLinks>, ScanError> {
-        self.check()?;
-        let load = |version| {
-            let all = self.cached(DerivedKey::AllLinks(version), || {
-                let memory = self
-                    .cache
-                    .memory
-                    .child(self.limits.read_bytes_max.unwrap_or(usize::MAX));
-                // A long query finishes loading even after a timeout, so that a retry finds the links in the cache.
-                let must_finish = self.limits.read_bytes_max.is_none()
-                    && matches!(version, LinksVersion::Since(_));
-                let is_cancelled = || (self.is_cancelled)() && !must_finish;
-                AllLinks::load(self.view, self.rows, &memory, &is_cancelled)
-            })?;
-            UserLinks::update(all, self.view, self.rows)
-        };
-        let links = match load(LinksVersion::Since(self.view.link_changes_since()))? {
-            Some(links) => links,
-            None => load(LinksVersion::At(self.view.ledger_version()))?
-                .expect("links of the view's own version have no changes"),
-        };
-        Ok(Arc::new(links))
-    }
-
     /// Fails if the query is cancelled.
     pub(crate) fn check(&self) -> Result<(), ScanError> {
         if (self.is_cancelled)() {

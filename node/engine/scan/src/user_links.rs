@@ -1,92 +1,66 @@
 //! The users of each visitor id, from the links in the ledger.
 
-mod all_links;
+mod identity;
+mod loaded;
+mod site_links;
 mod table;
 
-use std::{num::NonZeroU64, ops::ControlFlow, sync::Arc};
+use std::{num::NonZeroU64, sync::Arc};
 
 use ringtail_analytics::{
-    FoundVisit, MergedUsers, Sale, SiteView, VisitorHistory,
-    block::{BlockSegment, IdSet, Sighting, key_of},
+    MergedUsers, SiteView, VisitorHistory,
+    block::{BlockSegment, IdSet, Sighting},
 };
-use ringtail_proto::{LogIndex, MemoryBudget, RowReader, is_placeholder_id};
+use ringtail_proto::LogIndex;
 
-pub(crate) use self::all_links::AllLinks;
-use self::table::{LinkTable, SharedDevice};
-use crate::query::ScanError;
+pub(crate) use self::identity::user_key;
+pub use self::{
+    identity::Identity,
+    loaded::LinkSource,
+    site_links::{LookupCount, SiteLinks},
+};
+use self::{
+    loaded::LoadedLinks,
+    table::{LinkTable, SharedDevice},
+};
+use crate::cache::Derived as _;
 
-/// The links between a site's visitors and users.
+/// The links between visitors and users: all of a site, or those that concern some ids.
 #[derive(Debug)]
 pub struct UserLinks {
-    all: Arc<AllLinks>,
-    /// The visitors who have changed since `all` was read.
+    loaded: Arc<LoadedLinks>,
+    /// The visitors who have changed since `loaded` was read.
     changed: LinkTable,
     visit_timeout_ms: i64,
 }
 
 impl UserLinks {
-    /// Loads all links of a site, for looking up the users of visitors. Returns `None` if they exceed the budget.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a row cannot be read, or if `is_cancelled` returns `true`.
-    pub fn load(
-        view: &SiteView,
-        rows: &dyn RowReader,
-        budget: &Arc<MemoryBudget>,
-        is_cancelled: &dyn Fn() -> bool,
-    ) -> Result<Option<Self>, ScanError> {
-        let mut all = match AllLinks::load(view, rows, budget, is_cancelled) {
-            Err(ScanError::TooManyEvents) => return Ok(None),
-            all => all?,
-        };
-        all.keep_only_lookups();
-        Ok(Some(Self {
-            all: Arc::new(all),
-            changed: LinkTable::default(),
-            visit_timeout_ms: view.settings().visit_timeout_ms,
-        }))
-    }
-
-    /// Estimates the memory that [`Self::load`] needs, without holding the links.
-    ///
-    /// # Errors
-    /// Fails if a row cannot be read.
-    pub fn bytes_to_load(view: &SiteView, rows: &dyn RowReader) -> Result<usize, ScanError> {
-        let mut bytes = 0;
-        view.for_each_link(rows, &mut |_, _| {
-            bytes += all_links::LINK_BYTES;
-            ControlFlow::Continue(())
-        })?;
-        Ok(bytes)
-    }
-
-    /// Adds the changes of a site to links that were read earlier. Returns `None` if those are no longer of use.
-    pub(crate) fn update(
-        all: Arc<AllLinks>,
-        view: &SiteView,
-        rows: &dyn RowReader,
-    ) -> Result<Option<Self>, ScanError> {
-        Ok(all.changes(view, rows)?.map(|changed| Self {
-            all,
+    fn new(loaded: Arc<LoadedLinks>, changed: LinkTable, view: &SiteView) -> Self {
+        Self {
+            loaded,
             changed,
             visit_timeout_ms: view.settings().visit_timeout_ms,
-        }))
+        }
+    }
+
+    pub(crate) fn reserved_bytes(&self) -> usize {
+        self.loaded.reserved_bytes()
     }
 
     /// Returns the users with several ids.
     pub(crate) fn merged(&self) -> &MergedUsers {
-        &self.all.merged
+        &self.loaded.merged
     }
 
     /// Returns the version of the ledger from which all links were read.
     pub(crate) fn base_version(&self) -> LogIndex {
-        self.all.version
+        self.loaded.version
     }
 
     /// Returns the visitors whose person, or whose person's other visitors, may have changed since [`Self::base_version`].
     pub(crate) fn changed_visitors(&self) -> IdSet<u64> {
-        let (old, mut visitors, mut users) = (&self.all.table, IdSet::default(), IdSet::default());
+        let (old, mut visitors, mut users) =
+            (&self.loaded.table, IdSet::default(), IdSet::default());
         for (&visitor, user) in &self.changed.only_users {
             if user.is_none() || old.only_users.get(&visitor) != Some(user) {
                 visitors.insert(visitor);
@@ -102,7 +76,7 @@ impl UserLinks {
         if self.changed.only_users.contains_key(&visitor) {
             &self.changed
         } else {
-            &self.all.table
+            &self.loaded.table
         }
     }
 
@@ -112,7 +86,7 @@ impl UserLinks {
 
     /// Returns the visitors who were seen with a user.
     pub(crate) fn visitors_of(&self, user: u64) -> impl Iterator<Item = u64> {
-        let known = self.all.table.visitors_of(user);
+        let known = self.loaded.table.visitors_of(user);
         known
             .filter(|visitor| !self.changed.only_users.contains_key(visitor))
             .chain(self.changed.visitors_of(user))
@@ -122,42 +96,6 @@ impl UserLinks {
     #[inline]
     pub(crate) fn person(&self, segment: &BlockSegment) -> u64 {
         self.user(segment).unwrap_or(segment.owner())
-    }
-
-    /// Returns the key of the user that an event states, or `None` for a placeholder.
-    #[must_use]
-    pub fn stated_user(&self, user_id: &str) -> Option<u64> {
-        let id = user_id.as_bytes();
-        (!is_placeholder_id(id)).then(|| self.merged().current(key_of(id)))
-    }
-
-    /// Returns the key of the person who placed an order.
-    #[must_use]
-    pub fn buyer(&self, sale: &Sale) -> Option<u64> {
-        let origin = sale.origin.filter(|_| !sale.is_refund)?;
-        Some(self.person_of_event(&sale.user_id, origin.visitor.0, origin.time.0, None))
-    }
-
-    /// Returns the key of the user that an event states, or else of the user of its device, or else the visitor.
-    #[must_use]
-    pub fn person_of_event(
-        &self,
-        user_id: &str,
-        visitor: u64,
-        time_ms: i64,
-        visit: Option<&FoundVisit>,
-    ) -> u64 {
-        let (visitor, period) = visitor_and_period(visitor, time_ms, visit);
-        self.stated_user(user_id)
-            .or_else(|| self.user_of_event(visitor, period, time_ms))
-            .unwrap_or(visitor)
-    }
-
-    /// Returns the key of a visit's user, or else its visitor. Of several users, it returns the last one.
-    #[must_use]
-    pub fn person_of_visit(&self, visitor: u64, start_ms: i64, visit: Option<&FoundVisit>) -> u64 {
-        let (visitor, period) = visitor_and_period(visitor, start_ms, visit);
-        self.user_at(visitor, period).unwrap_or(visitor)
     }
 
     /// Returns the key of the user who had a device at one time of a visit. A user keeps the device until the next one
@@ -225,7 +163,7 @@ impl UserLinks {
     }
 
     pub(crate) fn has_shared_devices(&self) -> bool {
-        !self.all.table.shared.is_empty() || !self.changed.shared.is_empty()
+        !self.loaded.table.shared.is_empty() || !self.changed.shared.is_empty()
     }
 
     /// Returns the keys of the users of a visit on a shared device. A key can occur several times.
@@ -256,11 +194,4 @@ impl UserLinks {
     pub(crate) fn users_of(&self, visitor: u64) -> impl Iterator<Item = u64> {
         self.table_of(visitor).users_of(visitor)
     }
-}
-
-/// Returns the visitor and the period of a visit, or those of the event if it has no visit.
-fn visitor_and_period(visitor: u64, time_ms: i64, visit: Option<&FoundVisit>) -> (u64, (i64, i64)) {
-    visit
-        .and_then(|visit| Some((visit.visitor?.0, visit.period)))
-        .unwrap_or((visitor, (time_ms, time_ms)))
 }

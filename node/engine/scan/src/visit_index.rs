@@ -153,6 +153,10 @@ impl VisitIndex {
         })
     }
 
+    pub(crate) fn reserved_bytes(&self) -> usize {
+        self.parts.iter().map(|it| it.reserved_bytes()).sum()
+    }
+
     /// Loads the entries of some visitors into the CPU cache. A short loop lets the loads overlap, whereas each lookup would wait for its own.
     pub(crate) fn prefetch(&self, owners: &[u64]) {
         for part in &self.parts {

@@ -399,11 +399,15 @@ pub struct StatsMetadata {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub total_rows: Option<usize>,
-    /// Present if values beyond the 1,000 stored for a dimension were summed into one row. Each other row can then lack
-    /// some of its events, but no more than that row has.
+    /// Present if values beyond the 1,000 stored for a dimension were summed into one row.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub remainder: Option<StatsRemainder>,
+    /// Present if the rows come from totals that keep 1,000 values of each period. For this reason, a named row lacks at most
+    /// this many of its events.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub missing_events_max: Option<u64>,
     /// The goals of the site.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

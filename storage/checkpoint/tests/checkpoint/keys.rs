@@ -78,6 +78,7 @@ fn any_key() -> impl Strategy<Value = GroupKey> {
         any::<u64>().prop_map(SiteRow::Summaries),
         any::<u64>().prop_map(SiteRow::Buyer),
         any::<u64>().prop_map(SiteRow::ExpiredOrder),
+        any::<(u64, u64)>().prop_map(|(id, number)| SiteRow::LinkIndex(id, number)),
         hour().prop_map(SiteRow::ExpiredSales),
         (hour(), any::<u64>()).prop_map(|(hour, index)| SiteRow::TimedIds(hour, LogIndex(index))),
         (hour(), any::<u64>()).prop_map(|(date, number)| SiteRow::ImportedTotals(date, number)),

@@ -84,9 +84,9 @@ impl ScrubService {
             for site in self.deps.partitions.active_generations(id) {
                 match self.check_rollups_of(site, throttle).await {
                     Ok(0) => {}
-                    Ok(rows) => {
-                        findings.push(format!("site {id}: recomputed {rows} wrong rollups"))
-                    }
+                    Ok(rows) => findings.push(format!(
+                        "site {id}: replaced {rows} wrong rollups or indexes"
+                    )),
                     // The replica is moving or being replaced.
                     Err(error) if error.kind() == ErrorKind::Unavailable => {}
                     Err(error) => findings.push(error.to_string()),

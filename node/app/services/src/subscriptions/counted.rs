@@ -3,14 +3,14 @@
 use std::{collections::HashMap, sync::Arc};
 
 use ringtail_analytics::{
-    CopyStatus, HourVisits, ReportingCurrency, SiteView, StateError, VisitFinder,
+    CopyStatus, HourVisits, LinkReach, ReportingCurrency, SiteView, StateError, VisitFinder,
 };
 use ringtail_history::HistoryError;
 use ringtail_metadata::MetadataView;
 use ringtail_partition::{PartitionError, Partitions, SiteMachineError, ViewAt};
 use ringtail_proto::{EventRole, HourStart, SiteId, UnixMillis, VisitorId, wire::v1};
-use ringtail_query::ReportEngine;
-use ringtail_scan::{ScanError, UserLinks};
+use ringtail_query::{QueryError, ReportEngine};
+use ringtail_scan::{Identity, LinkSource, ScanError, UserLinks};
 use tokio::task::spawn_blocking;
 
 use super::{
@@ -29,8 +29,9 @@ pub(super) struct EventCounter {
     site: SiteId,
     hours: HashMap<HourStart, Arc<HourVisits>>,
     engine: Arc<ReportEngine>,
+    /// All links of a site without a link index.
     links: Option<Arc<UserLinks>>,
-    /// Set if the links exceed the memory for queries. `counted_person` then stays empty.
+    /// Set if those links exceed the memory for queries. `counted_person` then stays empty.
     has_too_many_links: bool,
 }
 
@@ -53,18 +54,42 @@ impl EventCounter {
         self.links = None;
     }
 
-    async fn load_links(&self) -> Result<Option<UserLinks>, HistoryError> {
-        let snapshot: ViewAt<SiteView> = self
-            .partitions
-            .view(self.metadata_view.serving(self.site))
-            .await?;
+    /// Returns links that cover some ids.
+    async fn links_of(
+        &mut self,
+        snapshot: ViewAt<SiteView>,
+        ids: Vec<u64>,
+    ) -> Result<Option<Arc<UserLinks>>, HistoryError> {
+        if self.links.is_some() || self.has_too_many_links {
+            return Ok(self.links.clone());
+        }
         let engine = Arc::clone(&self.engine);
-        spawn_blocking(move || engine.links_for_export(&snapshot.view, &snapshot.reader))
-            .await
-            .map_err(|_| HistoryError::Stopping)?
-            .map_err(|error| HistoryError::UserLinksUnavailable {
-                message: error.to_string(),
-            })
+        let loaded = spawn_blocking(move || {
+            let (view, rows) = (&snapshot.view, &snapshot.reader);
+            let Some(index) = view.link_index(rows)? else {
+                return Ok((engine.links_for_export(view, rows)?, true));
+            };
+            let source = LinkSource {
+                view,
+                rows,
+                memory: engine.memory(),
+                is_cancelled: &|| false,
+            };
+            match source.look_up(&index, ids, LinkReach::Users) {
+                Ok(links) => Ok((Some(links), false)),
+                Err(ScanError::Rows(error)) => Err(error.into()),
+                Err(_) => Err(QueryError::MemoryInUse),
+            }
+        });
+        let loaded = loaded.await.map_err(|_| HistoryError::Stopping)?;
+        let (links, has_everyone) = loaded.map_err(|error| HistoryError::UserLinksUnavailable {
+            message: error.to_string(),
+        })?;
+        let links = links.map(Arc::new);
+        if has_everyone {
+            (self.links, self.has_too_many_links) = (links.clone(), links.is_none());
+        }
+        Ok(links)
     }
 
     /// Returns the events with their `counted_` fields.
@@ -73,10 +98,6 @@ impl EventCounter {
         mut events: Vec<v1::SubscribedEvent>,
         facts: Vec<StoredFacts>,
     ) -> Result<Vec<v1::SubscribedEvent>, HistoryError> {
-        if self.links.is_none() && !self.has_too_many_links {
-            self.links = self.load_links().await?.map(Arc::new);
-            self.has_too_many_links = self.links.is_none();
-        }
         let site = self.metadata_view.serving(self.site);
         let snapshot: ViewAt<SiteView> = self.partitions.view(site).await?;
         let code = self
@@ -88,7 +109,7 @@ impl EventCounter {
             rates: self.metadata_view.exchange_rates(),
         });
         let mut hours = std::mem::take(&mut self.hours);
-        let links = self.links.clone();
+
         let annotated = spawn_blocking(move || {
             let mut finder = VisitFinder::new(&snapshot.view, |hour| {
                 if let Some(visits) = hours.get(&hour) {
@@ -107,28 +128,27 @@ impl EventCounter {
                 hours.insert(hour, Arc::clone(&visits));
                 Ok(visits)
             });
-            for (event, facts) in events.iter_mut().zip(facts) {
+            let mut identities = vec![None; events.len()];
+            for ((event, facts), identity) in events.iter_mut().zip(facts).zip(&mut identities) {
                 let role = event::classify(event, snapshot.view.flags_of(facts.flags));
                 if role.is_counted() && event.name != "engagement" {
                     let visit =
                         finder.find(VisitorId(event.visitor), UnixMillis(event.time_unix_ms))?;
-                    event.counted_person = links.as_ref().map(|links| {
-                        links.person_of_event(
-                            &event.user_id,
-                            event.visitor,
-                            event.time_unix_ms,
-                            visit.as_ref(),
-                        )
-                    });
+                    *identity = Some(Identity::of_event(
+                        &event.user_id,
+                        event.visitor,
+                        event.time_unix_ms,
+                        visit.as_ref(),
+                    ));
                     event.counted_visitor =
                         visit.map_or(Some(event.visitor), |visit| Some(visit.visitor?.0));
                     set_name_and_revenue(event, &facts, role, &snapshot, target.as_ref())?;
                 }
             }
             drop(finder);
-            Ok::<_, ScanError>((events, hours))
+            Ok::<_, ScanError>((events, identities, hours, snapshot))
         });
-        (events, self.hours) = annotated
+        let (mut events, identities, hours, snapshot) = annotated
             .await
             .map_err(|_| HistoryError::Stopping)?
             .map_err(|error| {
@@ -138,6 +158,13 @@ impl EventCounter {
                 .into();
                 PartitionError::Site { site, error }
             })?;
+        self.hours = hours;
+        let ids = identities.iter().flatten().map(Identity::id).collect();
+        if let Some(links) = self.links_of(snapshot, ids).await? {
+            for (event, identity) in events.iter_mut().zip(identities) {
+                event.counted_person = identity.map(|it| it.person(&links));
+            }
+        }
         Ok(events)
     }
 }

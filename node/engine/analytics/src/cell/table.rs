@@ -136,6 +136,34 @@ impl CellTable {
         sum
     }
 
+    /// Returns an upper bound on the events that one value has lost to the remainder, if this table was merged from tables that were
+    /// truncated at `levels` levels, such as hours and days.
+    ///
+    /// A table drops a value only if [`ROLLUP_VALUES_MAX`] others have at least as many events. All but `k` of those are outside the `k`
+    /// largest values of this table, so the events outside these limit the loss at each level.
+    #[must_use]
+    pub fn missing_events_max(&self, levels: u64) -> u64 {
+        let Some(remainder) = self.remainder.as_ref().map(|it| it.cell.events) else {
+            return 0;
+        };
+        // No table was truncated, so the remainder comes from a cap that does not rank the values.
+        if self.cells.len() < ROLLUP_VALUES_MAX {
+            return remainder;
+        }
+        let mut counts = Vec::from_iter(self.cells.iter().map(|(_, cell)| cell.events));
+        counts.sort_unstable();
+        let (mut outside, mut bound) = (remainder + counts.iter().sum::<u64>(), remainder);
+        for (count, others) in counts
+            .iter()
+            .rev()
+            .zip((1..=ROLLUP_VALUES_MAX as u64).rev())
+        {
+            bound = bound.min(outside / others * levels);
+            outside -= count;
+        }
+        bound
+    }
+
     /// Adds a table of the same dimension without truncating. Merging is associative and commutative.
     pub fn merge(&mut self, other: &Self) {
         *self = Self::merge_all(self.precision, [&*self, other]);

@@ -1,4 +1,4 @@
-//! Reads of users, single orders and hours, for readers that do not just sum the sales.
+//! Reads of sightings, single orders and hours, for readers that do not just sum the sales.
 
 use std::{collections::BTreeSet, ops::ControlFlow};
 
@@ -7,92 +7,14 @@ use ringtail_proto::{
 };
 
 use super::{
-    BUYER_ROWS, CopyStatus, Sale, SenderKind, Sighting, VisitorLink,
+    CopyStatus, Sale, SenderKind, Sighting,
     order::{Order, OrderEvent},
     order_ids::namesake_id,
     order_mark, sales_row, spellings,
 };
-use crate::{SiteView, StateError, id_hash::IdMap};
+use crate::{SiteView, StateError};
 
 impl SiteView {
-    /// Visits each link with the key of its user, in no particular order, until `each` breaks. Unlike [`Self::for_each_user`], it
-    /// holds no links in memory, and therefore includes the [links of buyers](VisitorLink::is_of_buyer) that a device's own users
-    /// override.
-    ///
-    /// # Errors
-    /// Fails if a row cannot be read.
-    pub fn for_each_link(
-        &self,
-        rows: &dyn RowReader,
-        each: &mut dyn FnMut(u64, VisitorLink) -> ControlFlow<()>,
-    ) -> Result<(), StateError> {
-        let mut flow = ControlFlow::Continue(());
-        let mut visit = |found: Option<(u64, VisitorLink)>| {
-            if let Some((user, link)) = found.filter(|_| flow.is_continue()) {
-                flow = each(user, link);
-            }
-            flow
-        };
-        self.ledger.for_each_person(rows, &mut |user, person| {
-            person
-                .links
-                .iter()
-                .try_for_each(|link| visit(Some((user, *link))))
-        })?;
-        self.ledger
-            .buyers
-            .for_each(BUYER_ROWS, rows, &mut |_, buyer| visit(*buyer))?;
-        self.for_each_history(rows, &mut |_, history| {
-            visit(history.user.zip(history.link))
-        })
-    }
-
-    /// Visits the key of each user with its links, in no particular order, until `each` breaks. A user occurs
-    /// again for each link that comes from an order or a summary.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a row cannot be read.
-    pub fn for_each_user(
-        &self,
-        rows: &dyn RowReader,
-        each: &mut dyn FnMut(u64, &[VisitorLink]) -> ControlFlow<()>,
-    ) -> Result<(), StateError> {
-        let (mut buyers, mut expired) = (IdMap::<_, Vec<_>>::default(), Vec::new());
-        let mut add = |found: Option<(u64, VisitorLink)>| {
-            match found {
-                Some((user, link)) if link.is_of_buyer() => {
-                    buyers.entry(link.visitor).or_default().push((user, link))
-                }
-                _ => expired.extend(found),
-            }
-            ControlFlow::Continue(())
-        };
-        self.ledger
-            .buyers
-            .for_each(BUYER_ROWS, rows, &mut |_, buyer| add(*buyer))?;
-        self.for_each_history(rows, &mut |_, history| add(history.user.zip(history.link)))?;
-        // A device's own users take precedence, because a server may know the same people under other ids.
-        let mut flow = ControlFlow::Continue(());
-        self.ledger.for_each_person(rows, &mut |key, person| {
-            for link in &person.links {
-                buyers.remove(&link.visitor);
-            }
-            flow = each(key, &person.links);
-            flow
-        })?;
-        for (_, link) in &expired {
-            buyers.remove(&link.visitor);
-        }
-        for (user, link) in expired.into_iter().chain(buyers.into_values().flatten()) {
-            if flow.is_break() {
-                break;
-            }
-            flow = each(user, &[link]);
-        }
-        Ok(())
-    }
-
     /// Returns the UTC hours that overlap `first..=last` and may have orders or refunds.
     ///
     /// # Errors

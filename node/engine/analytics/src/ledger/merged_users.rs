@@ -3,15 +3,10 @@
 //! Aliases are resolved for each query, so the result does not depend on their order of arrival. One without a key can
 //! only replace an id that no key has named, so it never merges two users of a shop's server.
 
-use std::{collections::BTreeSet, ops::ControlFlow};
+use std::collections::BTreeSet;
 
-use ringtail_proto::RowReader;
-
-use super::VisitorLink;
-use crate::{
-    SiteView, StateError,
-    id_hash::{IdMap, IdSet},
-};
+use super::Link;
+use crate::id_hash::{IdMap, IdSet};
 
 /// A statement that a user had another id before. Those with a key sort first, and then the earlier ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,16 +28,11 @@ pub struct MergedUsers {
 }
 
 impl MergedUsers {
-    /// Resolves aliases of a site.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a row cannot be read.
-    pub fn resolve(
-        mut aliases: Vec<Alias>,
-        view: &SiteView,
-        rows: &dyn RowReader,
-    ) -> Result<Self, StateError> {
+    /// Resolves the aliases among some links, which must include the verified links of their former ids.
+    #[must_use]
+    pub fn resolve(links: &[Link]) -> Self {
+        let mut aliases =
+            Vec::from_iter(links.iter().filter_map(|(link, user)| link.as_alias(*user)));
         aliases.sort_unstable();
         let unverified = aliases.iter().filter(|alias| alias.is_unverified);
         let mut replaceable: IdSet<u64> = unverified.map(|alias| alias.former).collect();
@@ -50,8 +40,8 @@ impl MergedUsers {
             disputed: replaceable.clone(),
             ..Self::default()
         };
-        if !replaceable.is_empty() {
-            remove_verified(&mut replaceable, view, rows)?;
+        for (_, user) in links.iter().filter(|(link, _)| link.is_verified()) {
+            replaceable.remove(user);
         }
         for alias in aliases {
             let user = merged.find(alias.user);
@@ -66,7 +56,7 @@ impl MergedUsers {
         for former in Vec::from_iter(merged.replacements.keys().copied()) {
             merged.find(former);
         }
-        Ok(merged)
+        merged
     }
 
     /// Returns the end of a chain of replacements, and points the ids along the chain directly at it.
@@ -89,7 +79,7 @@ impl MergedUsers {
 
     /// Returns true if a link of a user decides whether an alias counts.
     #[must_use]
-    pub fn depends_on(&self, (link, user): (VisitorLink, u64)) -> bool {
+    pub fn depends_on(&self, (link, user): Link) -> bool {
         link.is_verified() && self.disputed.contains(&user)
     }
 
@@ -101,38 +91,4 @@ impl MergedUsers {
         let all = replaced.map(|(former, _)| *former).chain([current]);
         all.filter(|key| *key != user).collect()
     }
-}
-
-/// Removes the users who have a verified link.
-fn remove_verified(
-    users: &mut IdSet<u64>,
-    view: &SiteView,
-    rows: &dyn RowReader,
-) -> Result<(), StateError> {
-    let mut buyers = IdMap::<u64, IdSet<u64>>::default();
-    view.for_each_link(rows, &mut |user, link| {
-        if link.is_verified() && users.contains(&user) {
-            if link.is_of_buyer() {
-                buyers.entry(link.visitor).or_default().insert(user);
-            } else {
-                users.remove(&user);
-            }
-        }
-        ControlFlow::Continue(())
-    })?;
-    // A device's own users override the links of its buyers.
-    view.for_each_link(rows, &mut |_, link| {
-        if !link.is_of_buyer() {
-            buyers.remove(&link.visitor);
-        }
-        if buyers.is_empty() {
-            ControlFlow::Break(())
-        } else {
-            ControlFlow::Continue(())
-        }
-    })?;
-    for user in buyers.values().flatten() {
-        users.remove(user);
-    }
-    Ok(())
 }

@@ -6,6 +6,8 @@ mod expired_orders;
 mod expired_sales;
 mod imported;
 mod link_changes;
+mod link_index;
+mod links;
 mod lookup;
 mod merged_users;
 mod order;
@@ -34,6 +36,9 @@ pub use expired_sales::{SalesKind, SalesTotal};
 use imported::ImportedRows;
 pub use imported::{TOTALS_ID_BITS, TotalsCatalog};
 use link_changes::LinkChanges;
+pub(crate) use link_index::update_link_index;
+pub use link_index::{LinkIndex, LinkReach, build_link_index, check_link_index};
+pub use links::{Link, remove_overridden};
 pub use lookup::OrderSender;
 pub use merged_users::{Alias, MergedUsers};
 pub use order::CopyStatus;
@@ -69,6 +74,9 @@ pub(crate) const LEDGER_ROWS: (SiteRow, SiteRow) = (
 /// The first and the last key of the rows with buyers.
 pub(crate) const BUYER_ROWS: (SiteRow, SiteRow) =
     (SiteRow::Buyer(u64::MIN), SiteRow::Buyer(u64::MAX));
+
+/// The first and the last key of the rows of users.
+const PERSON_ROWS: (SiteRow, SiteRow) = (SiteRow::Person(u64::MIN), SiteRow::Person(u64::MAX));
 
 /// The sales of one hour, by the key of their order.
 type SalesHour = BTreeMap<u64, Arc<[Sale]>>;
@@ -224,9 +232,8 @@ impl Ledger {
         rows: &dyn RowReader,
         each: &mut dyn FnMut(u64, &Person) -> ControlFlow<()>,
     ) -> Result<(), StateError> {
-        let all = (SiteRow::Person(u64::MIN), SiteRow::Person(u64::MAX));
         self.people
-            .for_each(all, rows, &mut |row, person| match row {
+            .for_each(PERSON_ROWS, rows, &mut |row, person| match row {
                 SiteRow::Person(key) => each(key, person),
                 _ => ControlFlow::Continue(()),
             })
@@ -325,7 +332,11 @@ impl Ledger {
     }
 
     /// Adds the writes of the changed rows, and drops those rows from memory.
-    pub(crate) fn checkpoint(ledger: &mut Arc<Self>, writes: &mut Vec<RowWrite>) {
+    pub(crate) fn checkpoint(
+        ledger: &mut Arc<Self>,
+        rows: &dyn RowReader,
+        writes: &mut Vec<RowWrite>,
+    ) -> Result<(), StateError> {
         if ledger.unsaved_rows() > 0 {
             writes.extend(ledger.orders.writes());
             writes.extend(ledger.sales.writes());
@@ -342,6 +353,7 @@ impl Ledger {
                 ..Self::stored_at(ledger.changed_at)
             });
         }
+        update_link_index(rows, writes)
     }
 
     /// Creates a ledger whose rows are all in the store.

@@ -11,7 +11,10 @@ use ringtail_proto::{
 };
 
 use super::CompiledRules;
-use crate::{ContentHashes, SiteState, StateError, remove_rollups_covering, state::RowChanges};
+use crate::{
+    ContentHashes, SiteState, StateError, ledger::update_link_index, remove_rollups_covering,
+    state::RowChanges,
+};
 
 /// A site's state together with the rules of its generation. Every change to the state passes through the rules.
 ///
@@ -218,9 +221,12 @@ impl GenerationState {
         changes.extend(removals);
         changes.extend(self.state.checkpoint(&changes)?);
         let changes = changes.into_map().into_iter();
-        Ok(changes
+        let mut writes = changes
             .map(|(row, value)| RowWrite { row, value })
-            .collect())
+            .collect();
+        // A step of building the link index may have been stored since the erasure.
+        update_link_index(rows, &mut writes)?;
+        Ok(writes)
     }
 
     /// See [`SiteState::checkpoint_and_unload`].

@@ -59,7 +59,7 @@ impl SiteState {
             rows,
             &mut writes,
         )?;
-        Ledger::checkpoint(&mut self.ledger, &mut writes);
+        Ledger::checkpoint(&mut self.ledger, rows, &mut writes)?;
         if self.interner.bytes() >= self.rebuild_at_bytes {
             self.rebuild_dictionary();
         }

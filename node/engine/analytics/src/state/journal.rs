@@ -172,7 +172,7 @@ impl SiteState {
             rows,
             &mut writes,
         )?;
-        Ledger::checkpoint(&mut self.ledger, &mut writes);
+        Ledger::checkpoint(&mut self.ledger, rows, &mut writes)?;
         self.dedup
             .checkpoint(self.leader_time, self.index, rows, &mut writes)?;
         writes.push(self.site_row_write());

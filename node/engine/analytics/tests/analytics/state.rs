@@ -13,6 +13,7 @@ mod journal;
 mod kept_sources;
 mod late;
 mod ledger;
+mod link_index;
 mod rule_set;
 mod rules;
 mod rules_model;

@@ -7,7 +7,9 @@
 //! - `RINGTAIL_BENCH_PERIODS` (7,365) are the numbers of days that the questions cover.
 //! - `RINGTAIL_BENCH_QUESTIONS` selects questions by their names. The names `duckdb` and `neighbour` select those comparisons.
 //! - `RINGTAIL_BENCH_RUNS` limits the number of runs of each question.
-//! - `RINGTAIL_BENCH_TRACE` prints the CPU time of each request.
+//! - `RINGTAIL_BENCH_CONNECTIONS` (6) is the number of a view's requests that run at a time.
+//! - `RINGTAIL_BENCH_LINKS_BYTES_MAX` limits the cached links. With 0, queries look up users as on a site with too many of them.
+//! - `RINGTAIL_BENCH_TRACE` prints the elapsed time of each request.
 
 #![allow(
     missing_docs,
@@ -25,7 +27,7 @@ mod questions;
 mod shop;
 mod site;
 
-use std::{path::Path, time::Instant};
+use std::{path::Path, sync::Mutex, time::Instant};
 
 use cpu_time::ProcessTime;
 use ringtail_proto::SiteId;
@@ -63,25 +65,46 @@ struct Run {
     answers: Vec<Value>,
 }
 
+fn ask(site: &StoredSite, (route, body): &Request) -> Value {
+    let started = Instant::now();
+    let answer = site
+        .ask(route, body)
+        .unwrap_or_else(|error| json!({"error": error}));
+    if setting("TRACE").is_some() {
+        eprintln!(
+            "{:8.1} ms {route} {} {} {}",
+            started.elapsed().as_secs_f64() * 1e3,
+            body["metrics"],
+            body["dimensions"],
+            body["filters"]
+        );
+    }
+    answer
+}
+
+/// Sends requests over several connections, as a browser does.
+fn ask_together(site: &StoredSite, requests: &[Request]) -> Vec<Value> {
+    let mut answers = vec![Value::Null; requests.len()];
+    let queue = Mutex::new(requests.iter().zip(&mut answers));
+    let next = || queue.lock().unwrap().next();
+    std::thread::scope(|scope| {
+        for _ in 0..number("CONNECTIONS", 6) {
+            scope.spawn(|| {
+                std::iter::from_fn(next).for_each(|(request, answer)| *answer = ask(site, request))
+            });
+        }
+    });
+    answers
+}
+
 fn run(site: &StoredSite, requests: &[Request]) -> Run {
     let (cpu, wall) = (ProcessTime::now(), Instant::now());
-    let answers = requests.iter().map(|(route, body)| {
-        let cpu = ProcessTime::now();
-        let answer = site
-            .ask(route, body)
-            .unwrap_or_else(|error| json!({"error": error}));
-        if setting("TRACE").is_some() {
-            eprintln!(
-                "{:8.1} ms {route} {} {} {}",
-                cpu.elapsed().as_secs_f64() * 1e3,
-                body["metrics"],
-                body["dimensions"],
-                body["filters"]
-            );
-        }
-        answer
-    });
-    let answers = answers.collect();
+    // The dashboard can ask for the rates of rows only after it has the rows.
+    let rates = requests
+        .iter()
+        .position(|(_, body)| body["metrics"][0] == "group_conversion_rate");
+    let (first, later) = requests.split_at(rates.unwrap_or(requests.len()));
+    let answers = [first, later].map(|it| ask_together(site, it)).concat();
     let [cpu_ms, wall_ms] =
         [cpu.elapsed(), wall.elapsed()].map(|it| (it.as_secs_f64() * 1e4).round() / 10.0);
     Run {

@@ -7,7 +7,7 @@ use cpu_time::ThreadTime;
 use ringtail_analytics::{
     DAY_MS, HOUR_MS, ReportingCurrency, SiteHeader, SiteState,
     block::{JoinLimits, join_days},
-    roll_up,
+    build_link_index, roll_up,
 };
 use ringtail_api_model::AnalysisKind;
 use ringtail_checkpoint::{
@@ -106,7 +106,13 @@ impl StoredSite {
             );
         }
         site.roll_up();
-        site.join_days();
+        let header = SiteHeader::load(&site.rows()).unwrap().unwrap();
+        site.derive_rows("Joining the days", |rows| {
+            join_days(rows, &header, JoinLimits::default()).unwrap()
+        });
+        site.derive_rows("Indexing the links", |rows| {
+            build_link_index(rows, 0, 20_000).unwrap()
+        });
         site
     }
 
@@ -154,14 +160,12 @@ impl StoredSite {
         }
     }
 
-    fn join_days(&self) {
-        let (header, cpu, mut bytes) = (
-            SiteHeader::load(&self.rows()).unwrap().unwrap(),
-            ThreadTime::now(),
-            0,
-        );
+    /// Runs a background job to its end, and prints its cost.
+    fn derive_rows(&self, job: &str, step: impl Fn(&SiteReader) -> Vec<RowWrite>) {
+        let (cpu, mut rows, mut bytes) = (ThreadTime::now(), 0, 0);
         loop {
-            let writes = join_days(&self.rows(), &header, JoinLimits::default()).unwrap();
+            let writes = step(&self.rows());
+            rows += writes.len();
             if writes.is_empty() {
                 break;
             }
@@ -174,7 +178,7 @@ impl StoredSite {
         }
         if bytes > 0 {
             eprintln!(
-                "Joining the days took {:.1?} of CPU time and {bytes} bytes.",
+                "{job} took {:.1?} of CPU time, for {rows} rows with {bytes} bytes.",
                 cpu.elapsed()
             );
             self.store.persist().unwrap();
@@ -251,7 +255,9 @@ impl StoredSite {
 
     /// Empties the caches of queries.
     pub fn forget(&mut self) {
-        self.engine = ReportEngine::new(self.memory).into();
+        let mut engine = ReportEngine::new(self.memory);
+        engine.links_bytes_max = crate::number("LINKS_BYTES_MAX", engine.links_bytes_max);
+        self.engine = engine.into();
     }
 
     /// Answers a request to `/api/v2/ROUTE`.

@@ -1,7 +1,5 @@
 //! The summaries that retention stores before it deletes visits. They are computed within the limits of an analysis.
 
-use std::sync::Arc;
-
 use ringtail_analytics::Summary;
 use ringtail_proto::UnixMillis;
 use ringtail_scan::{AnalysisSource, Analyzer, Filter};
@@ -34,22 +32,22 @@ impl ReportEngine {
             is_cancelled,
         };
         let mut summaries = self.run_in_lanes(&request, |counter| {
-            let _permit = counter.lane.acquire(site.id, is_cancelled)?;
-            let people = counter.people(&[])?;
+            counter.enter_lane(None)?;
+
             let of_visits = Analyzer::new(AnalysisSource {
                 events: 0,
                 scan: &counter.scan_source(),
-                people: Some(Arc::clone(&people)),
+                people: Some(counter.people(&[])?),
                 currency: site.currency.as_ref(),
                 converter: None,
                 filter: Filter::everything(),
             })
-            .summarize_visits(&people.links, before.0);
+            .summarize_visits(before.0);
             of_visits.map_err(|error| counter.scan_error(error))
         })?;
         let unsummarized = renew_order_summaries(replica, before, &mut summaries)?;
         let of_orders = self.run_in_lanes(&request, |counter| {
-            let _permit = counter.lane.acquire(site.id, is_cancelled)?;
+            counter.enter_lane(None)?;
             counter.summarize_orders(&unsummarized)
         });
         match of_orders {

@@ -72,7 +72,7 @@ impl AnalysisContext<'_> {
             is_cancelled: self.is_cancelled,
         };
         self.engine.run_in_lanes(&request, |counter| {
-            let _permit = counter.lane.acquire(self.site.id, self.is_cancelled)?;
+            counter.enter_lane(None)?;
             let scan = counter.scan_source();
             let analyzer = Analyzer::new(AnalysisSource {
                 scan: &scan,

@@ -1,5 +1,7 @@
 //! Tests of sites with many values, many orders or a long history.
 
+use std::collections::HashMap;
+
 use ringtail_api_model::AnalysisKind;
 use ringtail_query::QueryError;
 use serde_json::{Value, json};
@@ -41,10 +43,56 @@ fn a_page_that_some_rollups_lack_is_counted_whole_or_is_not_called_exact() {
         rows_and_exactness(&site, query.clone()),
         ("/popular: 2\n".to_owned(), json!(false))
     );
+    assert_eq!(site.query(query.clone())["meta"]["missing_events_max"], 3);
     query["include"] = json!({"exact": true});
     assert_eq!(
         rows_and_exactness(&site, query),
         ("/popular: 3\n".to_owned(), json!(true))
+    );
+}
+
+#[test]
+fn no_row_from_rollups_lacks_more_events_than_the_answer_states() {
+    // Each hour has 1,100 of 1,500 pages with one to three views each, so every level of rollups drops different ones.
+    let hits = [0, 1, 24, 25]
+        .into_iter()
+        .zip(0..)
+        .flat_map(|(hour, turn)| {
+            (0..1_100).flat_map(move |number| {
+                let view = hit(
+                    START,
+                    number / 10,
+                    &format!("/{}", (number + 130 * turn) % 1_500),
+                );
+                std::iter::repeat_n(view.later(hour * 3_600), 1 + number as usize % 3)
+            })
+        });
+    let mut site = stored(hits);
+    let views = |site: &TestSite| {
+        let response = site.query(in_march(&["pageviews"], &["event:page"], json!([])));
+        let rows = response["results"].as_array().unwrap().iter();
+        let rows = rows.map(|it| {
+            (
+                it["dimensions"][0].to_string(),
+                it["metrics"][0].as_u64().unwrap(),
+            )
+        });
+        (
+            HashMap::<_, _>::from_iter(rows),
+            response["meta"]["missing_events_max"].as_u64(),
+        )
+    };
+    let (exact, bound) = views(&site);
+    assert_eq!(bound, None);
+    site.reports.exact_events_max = 10;
+    let (summed, bound) = views(&site);
+    let missing = summed
+        .iter()
+        .filter_map(|(page, views)| Some(exact.get(page)? - views))
+        .max();
+    assert!(
+        Some(0) < missing && missing <= bound && bound < Some(30),
+        "{missing:?} {bound:?}"
     );
 }
 

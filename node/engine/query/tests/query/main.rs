@@ -21,6 +21,7 @@ mod imported_totals;
 mod keyed_orders;
 mod large_sites;
 mod limits;
+mod link_index;
 mod order_records;
 mod page_details;
 mod people;

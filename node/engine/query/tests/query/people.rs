@@ -324,8 +324,8 @@ fn changing_link(random: &mut ChaCha8Rng) -> Hit {
 }
 
 #[test]
-fn cached_links_with_their_changes_equal_links_that_are_read_again() {
-    for seed in 0..ringtail_testkit::scaled(80) {
+fn cached_links_and_lookups_equal_links_that_are_read_again() {
+    for seed in 0..ringtail_testkit::scaled(40) {
         let (mut random, mut site) = (ChaCha8Rng::seed_from_u64(seed.into()), TestSite::new("UTC"));
         for step in 0..25 {
             site.send(&[changing_link(&mut random)]);
@@ -339,6 +339,13 @@ fn cached_links_with_their_changes_equal_links_that_are_read_again() {
             let with_cache = reports(&site);
             let cached = std::mem::replace(&mut site.reports, engine(1 << 30));
             assert_eq!(with_cache, reports(&site), "seed {seed}, step {step}");
+            site.use_link_index(1 << 30);
+            site.reports.window_bytes = 1;
+            assert_eq!(
+                with_cache,
+                reports(&site),
+                "lookups, seed {seed}, step {step}"
+            );
             site.reports = cached;
         }
     }

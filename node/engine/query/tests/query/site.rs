@@ -15,7 +15,7 @@ use jiff::{Timestamp, tz::TimeZone};
 use ringtail_analytics::{
     HOUR_MS, SiteHeader, SiteState, Summary,
     block::{JoinLimits, join_days},
-    roll_up,
+    build_link_index, check_link_index, roll_up,
 };
 use ringtail_api_model::AnalysisKind;
 use ringtail_proto::{
@@ -482,6 +482,15 @@ impl TestSite {
     pub(crate) fn checkpoint(&mut self) {
         let writes = self.state.checkpoint(&self.rows).unwrap();
         self.rows.write(writes);
+    }
+
+    /// Builds the link index or checks it, and makes queries look up their users with this much memory.
+    pub(crate) fn use_link_index(&mut self, query_bytes_max: usize) {
+        self.rows
+            .write(build_link_index(&self.rows, 0, usize::MAX).unwrap());
+        assert_eq!(check_link_index(&self.rows).unwrap(), []);
+        self.reports = engine(query_bytes_max);
+        self.reports.links_bytes_max = 0;
     }
 
     /// Expires the days before an instant, at the current time.

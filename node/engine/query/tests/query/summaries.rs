@@ -123,6 +123,10 @@ fn kept_days_are_unchanged_by_summaries_expiry_and_a_rebuild() {
     for seed in 0..ringtail_testkit::scaled(16) {
         let mut hits = shop(&mut ChaCha8Rng::seed_from_u64(seed.into()));
         let (whole, mut site) = (site_with(&hits), site_with(&hits));
+        if seed % 2 == 1 {
+            site.use_link_index(1 << 30);
+            site.reports.window_bytes = 1;
+        }
         let check = |site: &TestSite, day, stage| {
             for (found, expected) in reports(site, day).into_iter().zip(reports(&whole, day)) {
                 assert_eq!(found, expected, "seed {seed}, from day {day}, {stage}");
@@ -138,6 +142,7 @@ fn kept_days_are_unchanged_by_summaries_expiry_and_a_rebuild() {
             check(&site, day, "expired");
             first_day = day;
         }
+        site.use_link_index(1 << 30);
         let deleted_before_ms = millis(&midnight(first_day)).0 - DAY_MS;
         hits.retain(|hit| hit.time.0 >= deleted_before_ms);
         let mut rebuilt = site_with(&hits);

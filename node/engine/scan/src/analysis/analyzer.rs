@@ -8,7 +8,7 @@ use std::{
     },
 };
 
-use ringtail_analytics::ReportingCurrency;
+use ringtail_analytics::{LinkReach, ReportingCurrency};
 use ringtail_proto::Reservation;
 
 use super::window::Window;
@@ -73,12 +73,21 @@ impl<'a> Analyzer<'a> {
         self.lacks_values.load(Relaxed)
     }
 
-    /// Returns the site's links. The cache may be too small for them, so those of the source come first.
-    pub(super) fn user_links(&self) -> Result<Arc<UserLinks>, ScanError> {
-        self.source.people.as_ref().map_or_else(
-            || self.source.scan.user_links(),
-            |people| Ok(Arc::clone(&people.links)),
-        )
+    /// Returns the people of the source, or loads them if it has none.
+    pub(super) fn people(&self) -> Result<Arc<People>, ScanError> {
+        self.source
+            .people
+            .clone()
+            .map_or_else(|| People::load(self.source.scan, &[]), Ok)
+    }
+
+    /// Returns links that cover some visitor ids and user keys.
+    pub(super) fn links_of(
+        &self,
+        ids: impl IntoIterator<Item = u64>,
+        reach: LinkReach,
+    ) -> Result<Arc<UserLinks>, ScanError> {
+        self.people()?.links.of(self.source.scan, ids, reach)
     }
 
     /// Counts memory that stays in use until the analysis ends.

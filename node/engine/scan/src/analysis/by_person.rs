@@ -1,9 +1,6 @@
 //! Grouping of the records of visits by person.
 
-use std::{
-    ops::{ControlFlow, Range},
-    sync::atomic::Ordering::Relaxed,
-};
+use std::ops::Range;
 
 use ringtail_analytics::{VisitorHistory, block::IdSet};
 
@@ -107,28 +104,13 @@ impl Analyzer<'_> {
             * size_of::<VisitRecord<T>>();
         let passes =
             expected_bytes.div_ceil((self.source.scan.cache.memory.bytes_max() / 2).max(1));
-        let (mut states, mut bins) = (Vec::new(), 0..BINS.div_ceil(passes.max(1)));
-        let unlisted_events = self.unlisted_events();
-        while bins.start < BINS {
-            let kept_bytes = self.kept.bytes();
-            self.unlisted_events.store(unlisted_events, Relaxed);
-            match read(&bins).and_then(|windows| Ok((self.fold_people(&windows, &each)?, windows)))
-            {
-                Ok((folded, windows)) => {
-                    states.extend(folded);
-                    self.release_records(windows);
-                    bins = bins.end..bins.end + bins.len();
-                }
-                Err(ScanError::TooManyEvents)
-                    if bins.len() > 1 && self.source.scan.limits.read_bytes_max.is_none() =>
-                {
-                    self.kept.shrink_to(kept_bytes);
-                    self.is_out_of_memory.store(false, Relaxed);
-                    bins.end = bins.start + bins.len().div_ceil(3);
-                }
-                Err(error) => return Err(error),
-            }
-        }
+        let mut states = Vec::new();
+        self.in_passes(passes, |bins| {
+            let windows = read(bins)?;
+            states.extend(self.fold_people(&windows, &each)?);
+            self.release_records(windows);
+            Ok(())
+        })?;
         Ok(states)
     }
 
@@ -148,17 +130,16 @@ impl Analyzer<'_> {
         restore: impl Fn(&VisitorHistory) -> Vec<(i64, T)>,
     ) -> Result<WindowRecords<T>, ScanError> {
         let (scan, mut expired) = (self.source.scan, WindowRecords::new());
-        let links = self.user_links()?;
-        scan.view
-            .for_each_history(scan.rows, &mut |summary, history| {
+        self.people()?
+            .links
+            .for_each_history(scan, |person, summary, history| {
                 let visitor = summary.visitor;
-                let person = links.person_of(visitor, history);
                 if people.contains(&person) {
                     for (start_ms, record) in restore(history) {
                         expired.push(person, VisitKey { start_ms, visitor }, record, 0);
                     }
                 }
-                ControlFlow::Continue(())
+                Ok(())
             })?;
         Ok(expired.finish(self))
     }

@@ -6,19 +6,21 @@ use std::{
 };
 
 use ringtail_analytics::{
-    DAY_MS, HOUR_MS, Sale,
+    DAY_MS, HOUR_MS, LinkReach, Sale,
     block::{Details, HitKind, IdMap, parse_rate},
 };
 use ringtail_proto::{CurrencyCode, UnixMillis};
 
 use super::{
     analyzer::AnalysisSource,
+    analyzer::Analyzer,
     matcher::EventMatcher,
     visit::{Visit, VisitEvent},
     window::Window,
 };
 use crate::{
     Field, Filter, Matcher, ScanError, event_set::MatchBitmaps, revenue_converter::order_times,
+    user_links::user_key,
 };
 
 /// An amount in millionths of a currency.
@@ -156,6 +158,7 @@ pub(super) struct Conversion {
 
 /// Finds the conversions of a window's visits.
 pub(super) struct ConversionReader<'a> {
+    analyzer: &'a Analyzer<'a>,
     matcher: EventMatcher<'a>,
     orders: OrderReader<'a>,
     /// Whether only a sale can be a conversion. Testing for one is faster than the filter.
@@ -168,6 +171,7 @@ impl<'a> ConversionReader<'a> {
     pub(super) fn new(window: &mut Window<'a>, filter: &Filter) -> Self {
         window.require_details();
         Self {
+            analyzer: window.analyzer,
             matcher: EventMatcher::new(window, filter),
             orders: OrderReader::new(window),
             needs_sale: filter
@@ -180,12 +184,18 @@ impl<'a> ConversionReader<'a> {
 
     /// Returns the user that a conversion's order states, or else the person of its event.
     fn buyer(&mut self, visit: &Visit<'_, '_>, conversion: &Conversion) -> Result<u64, ScanError> {
-        let Some(links) = visit.links_if_shared() else {
+        if visit.links_if_shared().is_none() {
             return Ok(visit.person());
-        };
+        }
         let order = self.orders.order(visit, &conversion.event)?;
-        let user = order.and_then(|order| links.stated_user(&order.user_id));
-        Ok(user.unwrap_or_else(|| visit.person_at(conversion.event.time_ms)))
+        Ok(match order.and_then(|order| user_key(&order.user_id)) {
+            Some(user) => self
+                .analyzer
+                .links_of([user], LinkReach::Users)?
+                .merged()
+                .current(user),
+            None => visit.person_at(conversion.event.time_ms),
+        })
     }
 
     /// Divides the conversions of a visit among their buyers. Every person of the visit has an entry.

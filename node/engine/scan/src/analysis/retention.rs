@@ -3,7 +3,7 @@
 use std::{iter::repeat_n, ops::Range};
 
 use hashbrown::HashMap;
-use ringtail_analytics::{DAY_MS, ExpiryBounds, VisitorHistory, block::IdSet};
+use ringtail_analytics::{DAY_MS, ExpiryBounds, LinkReach, VisitorHistory, block::IdSet};
 use ringtail_proto::UnixMillis;
 
 use super::{
@@ -183,7 +183,8 @@ impl Analyzer<'_> {
         query: &CohortQuery<'_>,
         labels: &Labels<'_, String>,
     ) -> Result<WindowRecords<CohortVisit>, ScanError> {
-        let (links, zone) = (self.user_links()?, self.source.scan.view.zone());
+        let links = self.links_of(people.iter().copied(), LinkReach::Devices)?;
+        let zone = self.source.scan.view.zone();
         let index = VisitIndex::load(self.source.scan, |filter| {
             people
                 .iter()

@@ -1,24 +1,22 @@
 //! The summaries of visits that are about to expire. Only the people who are active on a kept day get one.
 
-use std::{
-    collections::BTreeMap,
-    ops::{ControlFlow, Range},
-};
+use std::{collections::BTreeMap, ops::Range};
 
 use ringtail_analytics::{
-    DAY_MS, Dimension, ExpiredPurchase, ExpiredVisit, REMAINDER, Summary, SummaryContent,
-    VisitorHistory,
+    DAY_MS, Dimension, ExpiredPurchase, ExpiredVisit, Link, LinkReach, REMAINDER, Summary,
+    SummaryContent, VisitorHistory,
     block::{CAMPAIGN_DIMENSIONS, IdMap, IdSet, VisitorLink, campaign_field, campaign_text},
 };
 
 use super::{
     analyzer::Analyzer,
     attribution::{AttributionQuery, campaign_clicks},
+    bins::bin_of,
     conversions::ConversionReader,
     visit::{ALL_TIME, Visit},
     window::Window,
 };
-use crate::{Field, Filter, ScanError, UserLinks, field::Attribute};
+use crate::{Field, Filter, ScanError, field::Attribute};
 
 /// How long after their expiry visits remain touches for attribution.
 const TOUCH_MS_MAX: i64 = AttributionQuery::LOOKBACK_DAYS_MAX as i64 * DAY_MS;
@@ -30,9 +28,17 @@ const TOUCH_BYTES_MAX: usize = 128 << 10;
 const TOUCH_BYTES: usize = 100;
 /// The maximum number of purchases in one summary.
 const PURCHASES_MAX: usize = 1_000;
+/// The approximate memory of a summary without its touches and purchases.
+const SUMMARY_BYTES: usize = 500;
+/// The approximate memory of a person's last activity.
+const ACTIVITY_BYTES: usize = 40;
+/// A batch of lookups has one link for this many bytes of the memory for queries.
+const BUDGET_BYTES_PER_LINK: usize = 4_096;
 
 /// A visitor id and the key of one of its users.
 type HistoryKey = (u64, Option<u64>);
+/// Histories, each with its person.
+type Histories = BTreeMap<HistoryKey, (u64, VisitorHistory)>;
 /// The time of each person's last activity.
 type LastActivity = IdMap<u64, i64>;
 
@@ -48,86 +54,116 @@ struct ExpiringVisit {
 
 impl Analyzer<'_> {
     /// Returns the summaries that must be stored before the visits that end before a time expire. New ones lack their user ids.
-    pub fn summarize_visits(
+    pub fn summarize_visits(&self, before_ms: i64) -> Result<Vec<Summary>, ScanError> {
+        let mut summaries = Vec::new();
+        self.in_passes(1, |bins| {
+            summaries.extend(self.summarize_people(bins, before_ms)?);
+            // The result is not counted, because further passes cannot shrink it and a refusal would lose the history.
+            self.kept.shrink_to(0);
+            Ok(())
+        })?;
+        Ok(summaries)
+    }
+
+    /// Like [`Self::summarize_visits`], for the people in some bins.
+    fn summarize_people(
         &self,
-        links: &UserLinks,
+        bins: &Range<usize>,
         before_ms: i64,
     ) -> Result<Vec<Summary>, ScanError> {
-        let (view, rows) = (self.source.scan.view, self.source.scan.rows);
-        let (mut stored, mut histories) = (BTreeMap::new(), BTreeMap::new());
-        view.for_each_history(rows, &mut |summary, history| {
-            stored.insert((summary.visitor, history.user), summary.clone());
-            histories.insert((summary.visitor, history.user), history.clone());
-            ControlFlow::Continue(())
-        })?;
-        let mut active = self.add_expiring_links(&mut histories, links, before_ms)?;
-        let people = histories
-            .iter()
-            .map(|((visitor, _), history)| links.person_of(*visitor, history));
-        self.add_kept_activity(&mut active, people.collect(), before_ms)?;
+        let (mut stored, mut histories) = (BTreeMap::new(), Histories::new());
+        self.people()?
+            .links
+            .for_each_history(self.source.scan, |person, summary, history| {
+                if bins.contains(&bin_of(person)) {
+                    self.kept.grow(2 * summary_bytes(history))?;
+                    stored.insert((summary.visitor, history.user), summary.clone());
+                    histories.insert((summary.visitor, history.user), (person, history.clone()));
+                }
+                Ok(())
+            })?;
+        let mut active = self.add_expiring_links(&mut histories, bins, before_ms)?;
+        let people = histories.values().map(|(person, _)| *person);
+        self.add_kept_activity(&mut active, people.collect(), bins, before_ms)?;
 
         let read = self.read_ranges(std::slice::from_ref(&(i64::MIN..before_ms)), |window| {
             read_expiring(window, &active, before_ms)
         })?;
-        add_visits(&mut histories, links, read.into_iter().flatten().collect());
-        let with_visits = histories.iter().filter(|(_, history)| history.visits > 0);
-        let with_visits: IdSet<u64> = with_visits
-            .map(|((visitor, _), history)| links.person_of(*visitor, history))
-            .collect();
+        add_visits(&mut histories, read.into_iter().flatten().collect());
+        let with_visits = histories.values().filter(|(_, history)| history.visits > 0);
+        let with_visits = IdSet::from_iter(with_visits.map(|(person, _)| *person));
 
-        let summaries = histories
-            .into_iter()
-            .filter_map(|(key @ (visitor, _), mut history)| {
-                let (person, known) = (links.person_of(visitor, &history), stored.remove(&key));
-                let needed_until_ms = (before_ms + RENEWAL_MS).min(*active.get(&person)?);
-                trim(&mut history, with_visits.contains(&person), before_ms);
-                let is_current = known.as_ref().is_some_and(|it| {
-                    it.needed_until_ms >= before_ms && it.history() == Some(&history)
+        let summaries =
+            histories
+                .into_iter()
+                .filter_map(|(key @ (visitor, _), (person, mut history))| {
+                    let known = stored.remove(&key);
+                    let needed_until_ms = (before_ms + RENEWAL_MS).min(*active.get(&person)?);
+                    trim(&mut history, with_visits.contains(&person), before_ms);
+                    let is_current = known.as_ref().is_some_and(|it| {
+                        it.needed_until_ms >= before_ms && it.history() == Some(&history)
+                    });
+                    (!is_current).then(|| Summary {
+                        visitor,
+                        user_id: known.and_then(|known| known.user_id),
+                        needed_until_ms,
+                        content: SummaryContent::Visitor(history),
+                    })
                 });
-                (!is_current).then(|| Summary {
-                    visitor,
-                    user_id: known.and_then(|known| known.user_id),
-                    needed_until_ms,
-                    content: SummaryContent::Visitor(history),
-                })
-            });
         Ok(summaries.collect())
     }
 
     /// Adds the links and sightings that expire, and returns the last activity of the users with a link that is kept.
     fn add_expiring_links(
         &self,
-        histories: &mut BTreeMap<HistoryKey, VisitorHistory>,
-        links: &UserLinks,
+        histories: &mut Histories,
+        bins: &Range<usize>,
         before_ms: i64,
     ) -> Result<LastActivity, ScanError> {
         let (view, rows) = (self.source.scan.view, self.source.scan.rows);
-        let (mut active, mut earlier) = (LastActivity::default(), Vec::<(u64, VisitorLink)>::new());
-        view.for_each_user(rows, &mut |user, own_links| {
-            for link in own_links {
-                if link.last_ms >= before_ms {
-                    record_activity(&mut active, links.merged().current(user), link.last_ms);
+        let (mut active, mut batch) = (LastActivity::default(), Vec::new());
+        let mut add = |batch: Vec<Link>| {
+            let links =
+                self.links_of(batch.iter().map(|(link, _)| link.visitor), LinkReach::Users)?;
+            for (link, user) in batch {
+                let (person, has_expired) =
+                    (links.merged().current(user), link.last_ms < before_ms);
+                if !bins.contains(&bin_of(person)) {
+                    continue;
                 }
-                if link.last_ms < before_ms
-                    || link.first_ms < before_ms && links.is_shared(link.visitor)
-                {
-                    earlier.push((user, *link));
+                if !has_expired {
+                    self.kept.grow(ACTIVITY_BYTES)?;
+                    record_activity(&mut active, person, link.last_ms);
+                }
+                let was_shared = link.first_ms < before_ms && links.is_shared(link.visitor);
+                if has_expired || was_shared {
+                    self.kept.grow(SUMMARY_BYTES)?;
+                    let history = history_mut(histories, (link.visitor, Some(user)), person);
+                    // A link can be both in the user's row and in a summary, and the later version must win.
+                    let is_outdated = |known: VisitorLink| {
+                        known.last_ms < link.last_ms || known.is_of_buyer() && !link.is_of_buyer()
+                    };
+                    if has_expired && history.link.is_none_or(is_outdated) {
+                        history.link = Some(link);
+                    }
+                    if was_shared {
+                        let mut sightings = view.sightings(link.visitor, rows)?.into_iter();
+                        history.sighting =
+                            sightings.rfind(|it| it.user == user && it.last_ms < before_ms);
+                    }
                 }
             }
-            ControlFlow::Continue(())
+            self.check()
+        };
+        view.for_each_counted_link(rows, |_| true, &mut |link| {
+            batch.push(link);
+            if batch.len() > self.source.scan.cache.memory.bytes_max() / BUDGET_BYTES_PER_LINK {
+                add(std::mem::take(&mut batch))
+            } else {
+                Ok(())
+            }
         })?;
-        // A link can be both in the user's row and in a summary, and the later version must win.
-        earlier.sort_unstable_by_key(|(_, link)| link.last_ms);
-        for (user, link) in earlier {
-            let history = history_mut(histories, (link.visitor, Some(user)));
-            if link.last_ms < before_ms {
-                history.link = Some(link);
-            }
-            if links.is_shared(link.visitor) {
-                let mut sightings = view.sightings(link.visitor, rows)?.into_iter();
-                history.sighting = sightings.rfind(|it| it.user == user && it.last_ms < before_ms);
-            }
-        }
+        add(batch)?;
         Ok(active)
     }
 
@@ -136,11 +172,13 @@ impl Analyzer<'_> {
         &self,
         active: &mut LastActivity,
         mut people: IdSet<u64>,
+        bins: &Range<usize>,
         before_ms: i64,
     ) -> Result<(), ScanError> {
-        let expiring = self.last_activity(i64::MIN..before_ms, &[Field::Revenue], |visit| {
-            visit.is_identified()
-        })?;
+        let expiring =
+            self.last_activity(i64::MIN..before_ms, bins, &[Field::Revenue], |visit| {
+                visit.is_identified()
+            })?;
         people.extend(expiring.into_keys());
         // A daily visitor id recurs only in a visit that continues after midnight.
         let end_ms = if people.is_empty() {
@@ -153,7 +191,7 @@ impl Analyzer<'_> {
                 || visit.is_on_shared_device()
                 || people.contains(&visit.person())
         };
-        for (person, time_ms) in self.last_activity(before_ms..end_ms, &[], is_needed)? {
+        for (person, time_ms) in self.last_activity(before_ms..end_ms, bins, &[], is_needed)? {
             record_activity(active, person, time_ms);
         }
         Ok(())
@@ -163,6 +201,7 @@ impl Analyzer<'_> {
     fn last_activity(
         &self,
         period: Range<i64>,
+        bins: &Range<usize>,
         fields: &[Field],
         is_selected: impl Fn(&Visit<'_, '_>) -> bool + Sync,
     ) -> Result<LastActivity, ScanError> {
@@ -171,13 +210,14 @@ impl Analyzer<'_> {
             window.require_fields(fields);
             window.for_each_visit(|visit| {
                 if is_selected(visit) {
-                    for person in visit.sharing_users().into_iter().chain([visit.person()]) {
+                    let people = visit.sharing_users().into_iter().chain([visit.person()]);
+                    for person in people.filter(|it| bins.contains(&bin_of(*it))) {
                         record_activity(&mut found, person, visit.end_ms());
                     }
                 }
                 Ok(())
             })?;
-            self.track_memory(found.capacity() * size_of::<(u64, i64)>());
+            self.track_memory(2 * found.len() * ACTIVITY_BYTES);
             Ok(found)
         })?;
         let mut all = LastActivity::default();
@@ -194,13 +234,20 @@ fn record_activity(active: &mut LastActivity, person: u64, time_ms: i64) {
 }
 
 fn history_mut(
-    histories: &mut BTreeMap<HistoryKey, VisitorHistory>,
+    histories: &mut Histories,
     key @ (_, user): HistoryKey,
+    person: u64,
 ) -> &mut VisitorHistory {
-    histories.entry(key).or_insert_with(|| VisitorHistory {
-        user,
-        ..VisitorHistory::default()
-    })
+    let empty = || {
+        (
+            person,
+            VisitorHistory {
+                user,
+                ..VisitorHistory::default()
+            },
+        )
+    };
+    &mut histories.entry(key).or_insert_with(empty).1
 }
 
 fn read_expiring(
@@ -251,7 +298,7 @@ fn read_expiring(
     window.analyzer.track_memory(
         found
             .iter()
-            .map(|it| size_of_val(it) + touch_bytes(&it.touches))
+            .map(|it| SUMMARY_BYTES + touch_bytes(&it.touches))
             .sum(),
     );
     Ok(found)
@@ -267,18 +314,14 @@ fn own_campaign(visit: &Visit<'_, '_>) -> Option<String> {
 }
 
 /// Adds the visits that no history has yet. An interrupted expiry may have summarized some of them.
-fn add_visits(
-    histories: &mut BTreeMap<HistoryKey, VisitorHistory>,
-    links: &UserLinks,
-    mut visits: Vec<ExpiringVisit>,
-) {
+fn add_visits(histories: &mut Histories, mut visits: Vec<ExpiringVisit>) {
     visits.retain(|visit| {
         // A login or an alias may have changed the key since then.
         let (visitor, user) = visit.key;
         let known = histories.range((visitor, None)..=(visitor, Some(u64::MAX)));
         known
-            .filter(|(_, it)| links.person_of(visitor, it) == user.unwrap_or(visitor))
-            .filter_map(|(_, it)| it.period)
+            .filter(|(_, (person, _))| *person == user.unwrap_or(visitor))
+            .filter_map(|(_, (_, it))| it.period)
             .all(|(_, last_ms)| last_ms < visit.touches.end_ms)
     });
     visits.sort_unstable_by_key(|visit| visit.touches.start_ms);
@@ -290,7 +333,7 @@ fn add_visits(
         purchases,
     } in visits
     {
-        let history = history_mut(histories, key);
+        let history = history_mut(histories, key, key.1.unwrap_or(key.0));
         let (_, last_ms) = history
             .period
             .get_or_insert((touches.start_ms, touches.end_ms));
@@ -325,6 +368,12 @@ fn trim(history: &mut VisitorHistory, has_visited: bool, before_ms: i64) {
         bytes -= touch_bytes(visit);
         is_kept
     });
+}
+
+fn summary_bytes(history: &VisitorHistory) -> usize {
+    SUMMARY_BYTES
+        + size_of_val(history.purchases.as_slice())
+        + history.recent_visits.iter().map(touch_bytes).sum::<usize>()
 }
 
 fn touch_bytes(visit: &ExpiredVisit) -> usize {

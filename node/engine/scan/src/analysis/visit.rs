@@ -144,9 +144,9 @@ impl<'v, 'w> Visit<'v, 'w> {
         self.user.is_some() && self.links_if_shared().is_some()
     }
 
-    /// Returns the site's links if the visit's device has several users.
+    /// Returns the window's links if the visit's device has several users.
     pub(super) fn links_if_shared(&self) -> Option<&UserLinks> {
-        let links = &*self.visits.people.as_ref()?.links;
+        let links = self.visits.links.as_deref()?;
         links.is_shared(self.key.visitor).then_some(links)
     }
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use ringtail_analytics::{
-    HOUR_MS, ItemField,
+    HOUR_MS, ItemField, LinkReach,
     block::{EventColumn, HitKind, item_field, key_of},
 };
 use ringtail_proto::CurrencyCode;
@@ -184,13 +184,11 @@ impl Analyzer<'_> {
             &self.source.filter,
             query.metric.measures,
         );
-        let users = person
-            .zip(self.source.people.as_ref())
-            .map(|(key, people)| {
-                let links = &people.links;
-                links.users_of(key).chain([links.merged().current(key)])
-            });
-        let people: Vec<u64> = users.into_iter().flatten().chain(person).collect();
+        let mut people = Vec::from_iter(person);
+        if let Some(key) = person.filter(|_| self.source.people.is_some()) {
+            let links = self.links_of([key], LinkReach::Users)?;
+            people.extend(links.users_of(key).chain([links.merged().current(key)]));
+        }
         let contributes =
             |it: &Contribution| it.value != 0.0 || query.includes_base && it.base > 0.0;
         let windows = self.read_contributing(&query.period, |window| {

@@ -169,12 +169,12 @@ impl<'a> Window<'a> {
         columns: &ColumnSet,
         mut each: impl FnMut(&[SegmentRef<'a>], Option<u64>) -> Result<(), ScanError>,
     ) -> Result<(), ScanError> {
-        let user_of = |segment: &BlockSegment| self.visits.people.as_ref()?.links.user(segment);
+        let user_of = |segment: &BlockSegment| self.visits.links.as_ref()?.user(segment);
         let is_shared = |segment: &BlockSegment| {
             self.visits
-                .people
+                .links
                 .as_ref()
-                .is_some_and(|it| it.links.is_shared(segment.visitor))
+                .is_some_and(|it| it.is_shared(segment.visitor))
         };
         let mut goals = self.goal_matcher();
         let mut filter = FilterEvaluator::new(

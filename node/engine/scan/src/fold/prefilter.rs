@@ -20,9 +20,9 @@ impl ScanFold<'_> {
             && self.needs_events
             && self
                 .visits
-                .people
+                .links
                 .as_ref()
-                .is_some_and(|it| it.links.has_shared_devices())
+                .is_some_and(|it| it.has_shared_devices())
         {
             columns.add_times();
         }

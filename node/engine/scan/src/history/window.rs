@@ -12,7 +12,7 @@ use ringtail_proto::{Reservation, Text, UnixMillis};
 
 use super::History;
 use crate::{
-    ScanError, ScanSource,
+    ScanError, ScanSource, UserLinks,
     cache::{Derived, DerivedKey, ENTRY_BYTES},
     refs::ValueRef,
     site_visits::{SiteVisits, row_error_for},
@@ -49,11 +49,25 @@ struct PersonSegment {
     number: u32,
 }
 
+impl PersonSegment {
+    fn new(links: &UserLinks, segment: &BlockSegment, block: usize, number: usize) -> Self {
+        let user = links.user(segment);
+        Self {
+            person: user.unwrap_or(segment.owner()),
+            is_user: user.is_some(),
+            run: (segment.run.0, segment.visitor),
+            block: block as u32,
+            number: number as u32,
+        }
+    }
+}
+
 impl History {
     /// Adds the histories of its visits to a window. A visitor with neither a lasting id nor a user has none.
     pub(crate) fn number_visits(
         &self,
         window: &mut SiteVisits,
+        links: &UserLinks,
         source: &ScanSource<'_>,
     ) -> Result<(), ScanError> {
         let count: usize = window.blocks.iter().map(|it| it.segment_count()).sum();
@@ -90,7 +104,7 @@ impl History {
                     }
                     _ => {
                         if key.is_some() || window.is_needed(index, segment) {
-                            pending.push(self.with_person(segment, index, number));
+                            pending.push(PersonSegment::new(links, segment, index, number));
                         }
                         ValueRef {
                             block: own_dictionary,
@@ -102,7 +116,7 @@ impl History {
             window.histories.push(histories);
             keys_to_insert.push(key);
         }
-        let (texts, is_folded) = self.assign_history_ids(window, pending, source)?;
+        let (texts, is_folded) = self.assign_history_ids(window, links, pending, source)?;
         let memory = source.reserve(texts.len() * HISTORY_BYTES)?;
         // The window and the cache each hold the dictionary, and either can outlive the other.
         window.memory.grow(memory.bytes())?;
@@ -138,24 +152,13 @@ impl History {
     }
 
     fn cache_key(&self, block: &VisitBlock, source: &ScanSource<'_>) -> Option<DerivedKey> {
-        let checksum = block.joined_checksum()?;
+        let (checksum, links_version) = block.joined_checksum().zip(self.links_version)?;
         let version = source
             .view
             .version(UnixMillis(i64::MIN), UnixMillis(block.run_span.1 + 1));
         version
             .is_stored()
-            .then(|| DerivedKey::VisitNumbers(checksum, version, self.links.base_version()))
-    }
-
-    fn with_person(&self, segment: &BlockSegment, block: usize, number: usize) -> PersonSegment {
-        let user = self.links.user(segment);
-        PersonSegment {
-            person: user.unwrap_or(segment.owner()),
-            is_user: user.is_some(),
-            run: (segment.run.0, segment.visitor),
-            block: block as u32,
-            number: number as u32,
-        }
+            .then_some(DerivedKey::VisitNumbers(checksum, version, links_version))
     }
 
     /// Sets the history ids of some segments. Returns the text of each id, which is a visit number, a space and the first source,
@@ -163,11 +166,12 @@ impl History {
     fn assign_history_ids(
         &self,
         window: &mut SiteVisits,
+        links: &UserLinks,
         segments: Vec<PersonSegment>,
         source: &ScanSource<'_>,
     ) -> Result<(Vec<Text>, Vec<bool>), ScanError> {
         let (mut texts, mut is_folded, mut ids) = (Vec::new(), Vec::new(), HashMap::new());
-        self.for_each_history(segments, source, |segment, number, first_source| {
+        self.for_each_history(links, segments, source, |segment, number, first_source| {
             let (block, position) = (segment.block as usize, segment.number as usize);
             // The index holds each source once, and its address is faster to hash than its text.
             let id = *ids
@@ -200,6 +204,7 @@ impl History {
     /// Calls `each` with the visit number and the first source of every segment that has them.
     fn for_each_history(
         &self,
+        links: &UserLinks,
         mut segments: Vec<PersonSegment>,
         source: &ScanSource<'_>,
         mut each: impl FnMut(&PersonSegment, u32, Option<&str>),
@@ -220,7 +225,7 @@ impl History {
             for (first, own) in people.by_ref().take(PEOPLE_PER_BATCH) {
                 let start = visitors.len();
                 if first.is_user {
-                    visitors.extend(self.links.visitors_of(first.person))
+                    visitors.extend(links.visitors_of(first.person))
                 } else {
                     visitors.push(first.person)
                 }
@@ -236,6 +241,7 @@ impl History {
             ) in batch.drain(..)
             {
                 self.find_runs(
+                    links,
                     is_user.then_some(person),
                     visitors.get(positions).unwrap_or_default(),
                     &mut runs,

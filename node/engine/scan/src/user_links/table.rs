@@ -3,15 +3,12 @@
 use std::{num::NonZeroU64, sync::OnceLock};
 
 use ringtail_analytics::{
-    MergedUsers, SiteView,
-    block::{IdMap, Sighting, VisitorLink},
+    Link, MergedUsers, SiteView,
+    block::{IdMap, IdSet, Sighting},
 };
 use ringtail_proto::RowReader;
 
 use crate::ScanError;
-
-/// A link with the key of the user whose row has it.
-pub(super) type Link = (VisitorLink, u64);
 
 /// The users of some visitors. Users with several ids are named by their current one.
 #[derive(Debug, Default)]
@@ -100,6 +97,9 @@ impl LinkTable {
 
 impl SharedDevice {
     fn new(links: &[Link], mut sightings: Vec<Sighting>, merged: &MergedUsers) -> Self {
+        // A user with too many devices loses links but not sightings, and a lookup finds users only through links.
+        let users = IdSet::from_iter(links.iter().map(|(_, user)| *user));
+        sightings.retain(|it| users.contains(&it.user));
         // Before the first sighting, only the links show who had the device.
         let since_ms = sightings.first().map_or(i64::MAX, |first| first.first_ms);
         // A link from a single event, such as an order, is as exact as a sighting.

@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 mod joined_days;
+mod pass_groups;
 mod queries;
 mod range_versions;
 mod sources;

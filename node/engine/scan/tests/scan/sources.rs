@@ -25,6 +25,7 @@ pub fn source<'a>(
             read_bytes_max: None,
             window_bytes: 64 << 20,
             ids_bytes_max: 256 << 20,
+            links_bytes_max: 256 << 20,
         },
         is_cancelled: &|| false,
         run_on_threads: &|work| work(),

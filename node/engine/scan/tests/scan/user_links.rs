@@ -2,6 +2,9 @@
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
+use ringtail_analytics::{LinkReach, block::key_of};
+use ringtail_scan::SiteLinks;
+
 use crate::{
     sources::{cache, source},
     support::{MONDAY, view},
@@ -17,11 +20,14 @@ fn a_long_query_that_runs_out_of_time_leaves_the_links_for_the_next_one() {
     let is_cancelled = || has_started.swap(true, Relaxed);
     let mut long = source(&state, &site.rows, &cache);
     long.is_cancelled = &is_cancelled;
-    long.user_links().unwrap();
+    SiteLinks::open(&long).unwrap();
 
     // This limit is too low for reading the links again.
     let mut short = source(&state, &site.rows, &cache);
     short.limits.read_bytes_max = Some(0);
-    let links = short.user_links().unwrap();
-    assert_eq!(links.user_at(1, (MONDAY, MONDAY)), links.stated_user("kim"));
+    let links = SiteLinks::open(&short)
+        .unwrap()
+        .of(&short, [1], LinkReach::Users)
+        .unwrap();
+    assert_eq!(links.user_at(1, (MONDAY, MONDAY)), Some(key_of(b"kim")));
 }

@@ -1925,6 +1925,7 @@ export type StatsMetadata = {
   is_exact: boolean;
   is_fresh: boolean;
   metrics_without_imports?: string[];
+  missing_events_max?: number;
   notes?: string[];
   pending_late: number;
   remainder?: StatsRemainder;

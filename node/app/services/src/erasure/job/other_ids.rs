@@ -1,6 +1,6 @@
 //! Finds the other ids that aliases with a key have given an erased user.
 
-use std::{collections::BTreeSet, ops::ControlFlow};
+use std::collections::BTreeSet;
 
 use ringtail_analytics::{MergedUsers, SiteView, StateError};
 use ringtail_archive::IndexKey;
@@ -41,33 +41,22 @@ impl ErasureJob {
     }
 }
 
-/// Returns the keys of a user's other ids, and the most recent visitor of each of them.
+/// Returns the keys of a user's other ids, and their visitors.
 fn other_users(
     view: &SiteView,
     rows: &dyn RowReader,
     user: u64,
 ) -> Result<(BTreeSet<u64>, Vec<u64>), StateError> {
-    let mut aliases = Vec::new();
-    view.for_each_user(rows, &mut |key, links| {
-        aliases.extend(links.iter().filter_map(|link| link.as_alias(key)));
-        ControlFlow::Continue(())
+    // With an unverified alias, anyone could merge a stranger into their own account and then have it erased.
+    let aliases = view.counted_links(rows, |(link, key)| {
+        link.as_alias(*key).is_some_and(|it| !it.is_unverified)
     })?;
-    // Anyone could otherwise merge a stranger into their own account and then have it erased.
-    aliases.retain(|alias| !alias.is_unverified);
-    let users = MergedUsers::resolve(aliases, view, rows)?.other_ids(user);
-    let mut visitors = Vec::new();
-    if !users.is_empty() {
-        view.for_each_user(rows, &mut |key, links| {
-            if users.contains(&key) {
-                let of_visitors = links.iter().filter(|link| link.as_alias(key).is_none());
-                visitors.extend(
-                    of_visitors
-                        .max_by_key(|link| link.last_ms)
-                        .map(|link| link.visitor),
-                );
-            }
-            ControlFlow::Continue(())
-        })?;
+    let users = MergedUsers::resolve(&aliases).other_ids(user);
+    if users.is_empty() {
+        return Ok((users, Vec::new()));
     }
-    Ok((users, visitors))
+    let links = view.counted_links(rows, |(link, key)| {
+        users.contains(key) && link.as_alias(*key).is_none()
+    })?;
+    Ok((users, links.iter().map(|(link, _)| link.visitor).collect()))
 }

@@ -77,25 +77,26 @@ fn read_ledger(
     mut visitors: BTreeSet<u64>,
     erased: &BTreeSet<u64>,
 ) -> Result<Devices, StateError> {
-    view.for_each_user(rows, &mut |user, links| {
-        if erased.contains(&user) {
-            let links = links.iter().filter(|link| link.as_alias(user).is_none());
-            visitors.extend(links.map(|link| subject_hash::visitor(link.visitor)));
-        }
-        ControlFlow::Continue(())
+    let own = view.counted_links(rows, |(link, user)| {
+        erased.contains(user) && link.as_alias(*user).is_none()
     })?;
+    visitors.extend(
+        own.iter()
+            .map(|(link, _)| subject_hash::visitor(link.visitor)),
+    );
     let mut devices = Devices::from_iter(visitors.into_iter().map(|it| (it, Device::default())));
     let mut linked = BTreeSet::new();
-    view.for_each_user(rows, &mut |user, links| {
-        for link in links.iter().filter(|link| link.as_alias(user).is_none()) {
-            if let Some(device) = devices.get_mut(&subject_hash::visitor(link.visitor)) {
-                device.add_sighting(link.first_ms, user);
-                device.add_sighting(link.last_ms, user);
-                linked.insert(link.visitor);
-            }
-        }
-        ControlFlow::Continue(())
+    let links = view.counted_links(rows, |(link, user)| {
+        link.as_alias(*user).is_none() && devices.contains_key(&subject_hash::visitor(link.visitor))
     })?;
+    for (link, user) in links {
+        let device = devices
+            .entry(subject_hash::visitor(link.visitor))
+            .or_default();
+        device.add_sighting(link.first_ms, user);
+        device.add_sighting(link.last_ms, user);
+        linked.insert(link.visitor);
+    }
     for visitor in linked {
         let device = devices.entry(subject_hash::visitor(visitor)).or_default();
         for sighting in view.sightings(visitor, rows)? {

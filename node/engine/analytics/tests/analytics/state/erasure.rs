@@ -572,3 +572,26 @@ fn a_joined_day_does_not_keep_the_person() {
     site.join_days(usize::MAX);
     assert_eq!(site.joined_rows(), expected.joined_rows());
 }
+
+#[test]
+fn an_index_that_is_built_during_an_erasure_does_not_keep_the_person() {
+    let login = |visitor, user| Hit {
+        uses_extras: true,
+        ..view(visitor, MONDAY, "/").with_user_id(user)
+    };
+    let mut site = site_with(&[login(JANE, "jane"), login(2, "kim")]);
+    let (plan, _) = plan(&mut site, &without_jane()).unwrap();
+    send_steps(&mut site, &plan.steps);
+    super::link_index::build(&mut site);
+    let has_row =
+        |site: &TestSite| [JANE, 2].map(|id| site.rows.contains_key(&SiteRow::LinkIndex(id, 1)));
+    assert_eq!(has_row(&site), [true, true]);
+    let mut damaged = site.clone();
+    damaged
+        .rows
+        .insert(SiteRow::LinkIndex(JANE, 1), Bytes::from_static(&[1, 9]));
+    for mut site in [site, damaged] {
+        site.checkpoint();
+        assert_eq!(has_row(&site), [false, true]);
+    }
+}
