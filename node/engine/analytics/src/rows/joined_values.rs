@@ -207,14 +207,12 @@ impl Remap for ValueCopier<'_> {
                     details.remapped_if(it, |kind| kind.description().is_none())
                 }
                 KeptDetails::Only(only) => {
-                    let values = details
-                        .remapped_if(it, |kind| kind.description() == Some(only))
-                        .values;
-                    Some(Details {
-                        values,
+                    let is_kept = |kind: HitKind| kind.description() == Some(only);
+                    details.values.iter().find(|detail| is_kept(detail.kind))?;
+                    Details {
                         revenue: None,
-                    })
-                    .filter(|copy| !copy.is_empty())?
+                        ..details.remapped_if(it, is_kept)
+                    }
                 }
             };
             Some(it.to.details.intern(copy))

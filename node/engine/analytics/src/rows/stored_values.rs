@@ -58,26 +58,33 @@ impl<'a> ValuesWriter<'a> {
     /// Returns the dictionary of all collected values. Afterwards the writer translates ids instead of collecting them.
     pub(crate) fn finish(&mut self) -> StoredDictionary {
         let values = self.values;
-        let mut texts: Vec<Text> = Vec::new();
-        texts.extend(self.texts.keys().map(|id| text_of(values, *id)));
-        texts.extend(
-            self.clients
-                .keys()
-                .flat_map(|id| attributes_of(values.client(*id))),
+        let mut attributes: HashMap<&str, ValueId> = HashMap::new();
+        let of_clients = self
+            .clients
+            .keys()
+            .flat_map(|id| attributes_of(values.client(*id)));
+        let of_geos = self
+            .geos
+            .keys()
+            .flat_map(|id| attributes_of(values.geo(*id)));
+        let of_acquisitions = self
+            .acquisitions
+            .keys()
+            .flat_map(|id| attributes_of(values.acquisition(*id)));
+        attributes.extend(
+            of_clients
+                .chain(of_geos)
+                .chain(of_acquisitions)
+                .map(|text| (text, 0)),
         );
-        texts.extend(
-            self.geos
-                .keys()
-                .flat_map(|id| attributes_of(values.geo(*id))),
+        let of_events = self
+            .texts
+            .iter_mut()
+            .map(|(id, stored)| (values.text(*id).map_or("", Text::as_str), stored));
+        let texts = sort_and_number(
+            of_events.chain(attributes.iter_mut().map(|(text, stored)| (*text, stored))),
         );
-        let acquisitions = self.acquisitions.keys();
-        texts.extend(acquisitions.flat_map(|id| attributes_of(values.acquisition(*id))));
-        texts.sort_unstable();
-        texts.dedup();
-        let index_of = |text: Text| texts.binary_search(&text).unwrap_or(0) as u32;
-        for (id, position) in &mut self.texts {
-            *position = index_of(text_of(values, *id));
-        }
+        let index_of = |text: &str| attributes.get(text).copied().unwrap_or_default();
         let clients = assign_sorted_ids(&mut self.clients, |id| {
             attributes_of(values.client(id)).map(index_of)
         });
@@ -90,7 +97,7 @@ impl<'a> ValuesWriter<'a> {
         StoredDictionary {
             details: self.finish_details(),
             values: StoredValues {
-                texts: texts.iter().map(|text| text.as_str().to_owned()).collect(),
+                texts: texts.into_iter().map(str::to_owned).collect(),
                 clients,
                 geos,
                 acquisitions,
@@ -101,25 +108,19 @@ impl<'a> ValuesWriter<'a> {
     /// Builds the details table. The strings must already have their stored ids.
     fn finish_details(&mut self) -> Vec<StoredDetails> {
         let mut known = std::mem::take(&mut self.details);
-        let mut fields = |id: ValueId| {
-            let details = self.values.details(id).cloned().unwrap_or_default();
-            let mut values: Vec<_> = details
-                .remapped(self)
-                .values
-                .iter()
-                .map(|detail| (detail.kind.0, detail.key, detail.value))
-                .collect();
+        let mut fields = |id: ValueId| -> StoredDetails {
+            let Some(details) = self.values.details(id) else {
+                return StoredDetails::default();
+            };
+            let values = details.values.iter().map(|it| {
+                let [key, value] = [it.key, it.value].map(|id| translate(&mut self.texts, id));
+                (it.kind.0, key, value)
+            });
+            let mut values = Vec::from_iter(values);
             values.sort_unstable();
             (values, details.revenue)
         };
-        let by_id: Vec<(ValueId, StoredDetails)> =
-            known.keys().map(|id| (*id, fields(*id))).collect();
-        let mut rows: Vec<StoredDetails> = by_id.iter().map(|(_, fields)| fields.clone()).collect();
-        rows.sort_unstable();
-        rows.dedup();
-        for (id, fields) in by_id {
-            known.insert(id, rows.binary_search(&fields).unwrap_or(0) as u32);
-        }
+        let rows = sort_and_number(known.iter_mut().map(|(id, stored)| (fields(*id), stored)));
         self.details = known;
         rows
     }
@@ -147,7 +148,9 @@ impl Remap for ValuesWriter<'_> {
             && !self.details.contains_key(&value)
             && let Some(details) = self.values.details(value)
         {
-            details.remapped(self);
+            for id in details.values.iter().flat_map(|it| [it.key, it.value]) {
+                translate(&mut self.texts, id);
+            }
         }
         translate(&mut self.details, value)
     }
@@ -169,22 +172,26 @@ fn assign_sorted_ids<const N: usize>(
     ids: &mut HashMap<ValueId, ValueId>,
     fields: impl Fn(ValueId) -> [u32; N],
 ) -> Vec<[u32; N]> {
-    let mut rows: Vec<[u32; N]> = ids.keys().map(|id| fields(*id)).collect();
-    rows.sort_unstable();
-    rows.dedup();
-    for (id, position) in ids {
-        *position = rows.binary_search(&fields(*id)).unwrap_or(0) as u32;
-    }
-    rows
+    sort_and_number(ids.iter_mut().map(|(id, stored)| (fields(*id), stored)))
 }
 
-fn text_of(values: &Values, id: ValueId) -> Text {
-    values.text(id).cloned().unwrap_or_default()
+/// Returns the distinct values in order, and sets the stored id of each to its position.
+fn sort_and_number<'a, T: Ord>(values: impl Iterator<Item = (T, &'a mut ValueId)>) -> Vec<T> {
+    let mut values = Vec::from_iter(values);
+    values.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+    let mut distinct = Vec::with_capacity(values.len());
+    for (value, stored) in values {
+        if distinct.last() != Some(&value) {
+            distinct.push(value);
+        }
+        *stored = distinct.len() as ValueId - 1;
+    }
+    distinct
 }
 
 /// Returns the attributes of a group, which are empty if there is none.
-fn attributes_of<T: AttributeGroup<N>, const N: usize>(group: Option<&T>) -> [Text; N] {
-    group.unwrap_or(&T::default()).attributes().map(Text::clone)
+fn attributes_of<T: AttributeGroup<N>, const N: usize>(group: Option<&T>) -> [&str; N] {
+    group.map_or([""; N], |it| it.attributes().map(Text::as_str))
 }
 
 /// Maps the ids of a stored dictionary to those of another dictionary.
