@@ -5,6 +5,7 @@ use ringtail_proto::{EventExtras, HourStart, RowReader, SiteRow};
 use super::{StateError, load::read_site_row, value_caps::ValueLimit};
 use crate::{
     Dimension, DimensionRollup, REMAINDER,
+    block::JoinedDay,
     cell::{day_of, first_hour, month_of},
     rows::{hour_rows::RemainderCounts, stored_hour::stored_dictionary},
 };
@@ -34,6 +35,8 @@ pub fn has_capped_hours(rows: &dyn RowReader) -> Result<bool, StateError> {
             month.end
         } else if has_few_events(SiteRow::DayRollup(day.start, total), rows)? {
             day.end
+        } else if let Some(end) = joined_until(day.start, hour, rows)? {
+            end
         } else if is_capped(SiteRow::Rows(hour), rows)? {
             return Ok(true);
         } else {
@@ -41,6 +44,21 @@ pub fn has_capped_hours(rows: &dyn RowReader) -> Result<bool, StateError> {
         };
     }
     Ok(false)
+}
+
+/// Returns the end of the joined hours that include an hour. An hour is not joined if scans lack some of its values.
+fn joined_until(
+    day: HourStart,
+    hour: HourStart,
+    rows: &dyn RowReader,
+) -> Result<Option<HourStart>, StateError> {
+    let mut ranges = JoinedDay::load(rows, day)?
+        .parts
+        .into_iter()
+        .map(|it| it.range);
+    Ok(ranges
+        .find(|it| it.contains(&hour.0))
+        .map(|it| HourStart(it.end)))
 }
 
 /// Returns true if a rollup shows that its period has too few events to reach the limit, even if each has the most items.

@@ -2,7 +2,7 @@
 //! exact.
 
 use ringtail_analytics::{Dimension, has_capped_hours};
-use ringtail_proto::{EventFlags, EventItem, UnixMillis};
+use ringtail_proto::{EventFlags, EventItem, HourStart, SiteRow, UnixMillis};
 
 use super::support::{HOUR, Hit, MINUTE, MONDAY, TestSite, settings, view};
 
@@ -238,6 +238,25 @@ fn a_raised_limit_outlasts_a_restart_and_capped_hours_are_found() {
         site.checkpoint();
         assert_eq!(has_capped_hours(&site.rows).unwrap(), is_capped);
     }
+}
+
+#[test]
+fn the_search_for_capped_hours_reads_no_joined_hour() {
+    let mut site = TestSite::with_settings(settings(30));
+    site.apply(&Vec::from_iter(
+        (0..100).map(|visitor| view(visitor, MONDAY, "/")),
+    ));
+    site.apply(&[view(1, MONDAY + 48 * HOUR, "/")]);
+    site.checkpoint();
+    let mut unjoined = site.rows.clone();
+    site.join_days(usize::MAX);
+    for rows in [&mut unjoined, &mut site.rows] {
+        rows.get_mut(&SiteRow::Rows(HourStart(MONDAY)))
+            .unwrap()
+            .truncate(1);
+    }
+    has_capped_hours(&unjoined).unwrap_err();
+    assert!(!has_capped_hours(&site.rows).unwrap());
 }
 
 #[test]
