@@ -125,8 +125,11 @@ impl ReportEngine {
             // Loading takes more memory than holding the links, so the share of exports is checked afterwards.
             Ok(links) if self.exports.used() <= bytes_max / 2 => Ok(Some(links)),
             Err(ScanError::Rows(error)) => Err(error.into()),
-            Err(_) if source.bytes_of_all().is_ok_and(|bytes| bytes > bytes_max) => Ok(None),
-            _ => Err(QueryError::MemoryInUse),
+            Ok(_) => Err(QueryError::MemoryInUse),
+            Err(_) => match source.bytes_of_all()? {
+                bytes if bytes > bytes_max => Ok(None),
+                _ => Err(QueryError::MemoryInUse),
+            },
         }
     }
 

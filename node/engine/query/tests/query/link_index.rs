@@ -72,6 +72,15 @@ fn a_report_reads_only_the_users_of_its_period_until_loading_all_is_cheaper() {
 }
 
 #[test]
+fn users_come_from_the_ledger_while_the_index_is_damaged() {
+    let mut site = many_users();
+    site.use_link_index(1 << 30);
+    site.damage_link_index();
+    assert_eq!(site.table(in_march(&["users"], &[], json!([]))), ": 3000\n");
+    assert_eq!(site.table(on_day(16, &["visit:number"])), "2: 200 0\n");
+}
+
+#[test]
 fn the_lookups_of_a_single_visit_follow_chains_of_aliases_orders_and_shared_devices() {
     let users = ["a1", "b2", "c3", "d4", "e5", "f6", "g7", "h8"];
     for seed in 0..ringtail_testkit::scaled(30) {

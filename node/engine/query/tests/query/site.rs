@@ -555,6 +555,15 @@ impl TestSite {
         self.rows.days_read.swap(0, Ordering::Relaxed)
     }
 
+    /// Makes the rows of the link index unreadable, except for the one that marks it as complete.
+    pub(crate) fn damage_link_index(&mut self) {
+        for (row, bytes) in &mut self.rows.rows {
+            if matches!(row, SiteRow::LinkIndex(_, 1..)) {
+                *bytes = Bytes::from_static(&[1, 0xff]);
+            }
+        }
+    }
+
     /// Removes the day rollups with some codes.
     pub(crate) fn remove_day_rows(&mut self, codes: std::ops::RangeFrom<u32>) {
         self.rows

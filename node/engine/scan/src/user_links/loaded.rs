@@ -3,15 +3,18 @@
 use std::{mem::take, sync::Arc};
 
 use ringtail_analytics::{
-    Link, LinkIndex, LinkReach, MergedUsers, SiteView, block::VisitorLink, remove_overridden,
+    Link, LinkIndex, LinkReach, MergedUsers, SiteView, StateError, block::VisitorLink,
+    remove_overridden,
 };
-use ringtail_proto::{LogIndex, MemoryBudget, Reservation, RowReader};
+use ringtail_proto::{LogIndex, MemoryBudget, Reservation, RowReader, SiteRow};
 
 use super::{UserLinks, table::LinkTable};
 use crate::{ScanError, cache::Derived};
 
 /// The approximate memory that a link takes.
 pub(super) const LINK_BYTES: usize = 90;
+/// All links replace a damaged index only if the budget can hold this many times as much.
+const FALLBACKS_PER_BUDGET: usize = 4;
 
 /// The ledger from which links are read, and the limits of the reading.
 pub struct LinkSource<'a> {
@@ -65,17 +68,18 @@ impl LinkSource<'_> {
     ///
     /// # Errors
     /// Fails if a row cannot be read.
-    pub fn bytes_of_all(&self) -> Result<usize, ScanError> {
+    pub fn bytes_of_all(&self) -> Result<usize, StateError> {
         let mut bytes = 0;
         self.view
-            .for_each_counted_link::<ScanError>(self.rows, |_| true, &mut |_| {
+            .for_each_counted_link::<StateError>(self.rows, |_| true, &mut |_| {
                 bytes += LINK_BYTES;
                 Ok(())
             })?;
         Ok(bytes)
     }
 
-    /// Loads the links that concern some visitor ids and user keys. The result knows nothing about other ids.
+    /// Loads the links that concern some visitor ids and user keys. The result may know nothing about other ids.
+    /// If the index is damaged, it loads all links instead, unless they take too much memory.
     ///
     /// # Errors
     /// See [`Self::load_all`].
@@ -87,7 +91,26 @@ impl LinkSource<'_> {
     ) -> Result<UserLinks, ScanError> {
         ids.sort_unstable();
         ids.dedup();
-        let links = self.load(Some((index, &ids, reach)))?;
+        let links = match self.load(Some((index, &ids, reach))) {
+            // The ledger has the same links, and the scrub replaces the index.
+            Err(
+                damage @ ScanError::Rows(StateError::Row {
+                    row: SiteRow::LinkIndex(..),
+                    ..
+                }),
+            ) => {
+                let memory = &self
+                    .memory
+                    .child(self.memory.bytes_max() / FALLBACKS_PER_BUDGET);
+                LinkSource { memory, ..*self }
+                    .load(None)
+                    .map_err(|error| match error {
+                        ScanError::TooManyEvents => damage,
+                        error => error,
+                    })
+            }
+            links => links,
+        }?;
         Ok(UserLinks::new(
             Arc::new(links),
             LinkTable::default(),
