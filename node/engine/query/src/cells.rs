@@ -76,12 +76,21 @@ impl CellReader<'_> {
 
     /// Returns the number of events in `from..to` without folding any rows.
     pub(crate) fn events(&self, from: UnixMillis, to: UnixMillis) -> Result<u64, QueryError> {
+        let (stored, rest) = self.stored_total(from, to)?;
+        Ok(stored.events + self.events_of_minutes(to_millis(rest), to)?)
+    }
+
+    /// Returns the total of the whole stored hours in `from..to`, and the hour at which the rest of the range begins.
+    pub(crate) fn stored_total(
+        &self,
+        from: UnixMillis,
+        to: UnixMillis,
+    ) -> Result<(Cell, HourStart), QueryError> {
         let (zone, hot_from) = (self.source.zone(), self.source.hot_from());
         let first = HourStart(zone.hour_end(zone.hour_of(UnixMillis(from.0 - 1))).0);
         let last = zone.hour_of(to);
         let cold = self.cold(first, last.min(hot_from), Dimension::Total)?;
-        let hot_events = self.events_of_minutes(to_millis(first.max(hot_from).min(last)), to)?;
-        Ok(total_of(&cold).events + hot_events)
+        Ok((total_of(&cold), first.max(hot_from).min(last)))
     }
 
     /// Returns the number of events in the hot hours of `from..to`.

@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_analytics::{Cell, Precision, SiteView, TotalsRow};
+use ringtail_analytics::{Cell, Precision, ROLLUP_VALUES_MAX, SiteView, TotalsRow};
 use ringtail_proto::Text;
 use ringtail_scan::Field;
 
@@ -31,6 +31,9 @@ pub(crate) const REMAINDER_LABEL: &str = "(other)";
 const HOT_EVENTS_FOLDED_MAX: u64 = 2_000;
 /// The cost of folding one hot event, relative to scanning one stored event.
 const FOLD_COST: u64 = 4;
+/// With more visitors, a rollup has an estimate or a remainder.
+const EXACT_TABLE_VISITORS_MAX: u64 =
+    (ROLLUP_VALUES_MAX * Precision::Value.exact_hashes_max()) as u64;
 
 /// A result row: a time bucket, dimension values and metrics.
 #[derive(Clone, Debug)]
@@ -39,8 +42,6 @@ pub(crate) struct CountedRow {
     pub(crate) bucket: usize,
     /// One value for each non-time dimension.
     pub(crate) values: Vec<RowValue>,
-    /// The display labels of the values.
-    pub(crate) labels: Vec<String>,
     pub(crate) metrics: Vec<MetricValue>,
 }
 
@@ -111,7 +112,7 @@ impl SpanResult {
         span: &Span,
         cells: &CellReader<'_>,
         visits: &VisitCounter<'_>,
-    ) -> Result<Self, QueryError> {
+    ) -> Result<Arc<Self>, QueryError> {
         let mut result = Self::traffic(plan, span, cells, visits)?;
         if !plan.imports.is_empty() {
             TotalsCounter {
@@ -120,10 +121,10 @@ impl SpanResult {
                 cells,
                 visits,
             }
-            .add_to(&mut result)?;
+            .add_to(Arc::make_mut(&mut result))?;
         }
         if plan.has_sales() {
-            SalesCounter { visits, plan, span }.add_to(&mut result)?;
+            SalesCounter { visits, plan, span }.add_to(Arc::make_mut(&mut result))?;
         }
         Ok(result)
     }
@@ -134,14 +135,14 @@ impl SpanResult {
         span: &Span,
         cells: &CellReader<'_>,
         visits: &VisitCounter<'_>,
-    ) -> Result<Self, QueryError> {
+    ) -> Result<Arc<Self>, QueryError> {
         if let Some(result) = Self::from_expired(plan, span, cells, visits)? {
-            return Ok(result);
+            return Ok(Arc::new(result));
         }
         if plan.metrics.iter().all(|metric| metric.is_sales_metric()) {
             let mut result = Self::empty(plan, Denominators::default(), GroupVisitors::default());
             result.add_missing_total(plan);
-            return Ok(result);
+            return Ok(Arc::new(result));
         }
 
         let currency = visits.target_currency(plan);
@@ -160,24 +161,38 @@ impl SpanResult {
                     && !result.has_other_currencies
                     && !result.has_removed_goal(plan, cells.source)
                 {
-                    return Ok(Self {
+                    return Ok(Arc::new(Self {
                         replaces_scan: true,
                         ..result
-                    });
+                    }));
                 }
                 return match (scan()?, grain) {
-                    (ScanOutcome::Counted(result), _) => Ok(Arc::unwrap_or_clone(result)),
-                    (_, Ok(grain)) => sum(*grain),
+                    (ScanOutcome::Counted(result), _) => Ok(result),
+                    (_, Ok(grain)) => sum(*grain).map(Arc::new),
                     (ScanOutcome::Unavailable(reason), Err(_)) => Err(reason),
                 };
             }
         };
-        // Hot hours have no rollups. If they make up much of the range, folding sums costs more than scanning visits,
-        // and the scan may show that the sums would only give an estimate.
         let mut from_visits = None;
         if grain == Grain::Hours && plan.metrics.iter().any(|metric| metric.is_visitor_metric()) {
-            let hot = cells.hot_events(span.range.start, span.range.end)?;
-            if hot > HOT_EVENTS_FOLDED_MAX {
+            let (start, end) = (span.range.start, span.range.end);
+            let stored = cells
+                .stored_total(start, end)
+                .ok()
+                .filter(|_| plan.interval.is_none());
+            let visitors = stored.map_or(0, |(total, _)| total.visitors.estimate());
+            if plan.include.exact && visitors > EXACT_TABLE_VISITORS_MAX {
+                from_visits = Some(Ok(scan()?));
+            } else if visitors > Precision::Total.exact_hashes_max() as u64
+                && events()? <= visits.exact_events_max
+            {
+                // The total is an estimate, so the sums probably are too, and a scan would replace them.
+                from_visits = Some(scan());
+            } else if let hot = cells.hot_events(start, end)?
+                && hot > HOT_EVENTS_FOLDED_MAX
+            {
+                // Hot hours have no rollups. If they make up much of the range, folding sums costs more than scanning visits,
+                // and the scan may show that the sums would only give an estimate.
                 let events = events()?;
                 if !may_estimate(events) && events / FOLD_COST <= hot {
                     from_visits = Some(scan());
@@ -186,11 +201,10 @@ impl SpanResult {
         }
         let from_visits = match from_visits {
             Some(Ok(ScanOutcome::Counted(result))) if result.exceeds_exact_sums => {
-                return Ok(Arc::unwrap_or_clone(result));
+                return Ok(result);
             }
             other => other,
         };
-
         let from_sums = sum(grain)?;
         // A value is missing from each hour, day or month in which it was not among the most frequent ones.
         let needs_all_values = from_sums.remainder_values > 0 && !prefers_sums()?;
@@ -198,11 +212,11 @@ impl SpanResult {
             && !needs_all_values
             && (from_sums.errors.iter().all(|error| *error == 0.0) || may_estimate(events()?))
         {
-            return Ok(from_sums);
+            return Ok(Arc::new(from_sums));
         }
         match from_visits.unwrap_or_else(scan)? {
-            ScanOutcome::Counted(result) => Ok(Arc::unwrap_or_clone(result)),
-            ScanOutcome::Unavailable(_) => Ok(from_sums),
+            ScanOutcome::Counted(result) => Ok(result),
+            ScanOutcome::Unavailable(_) => Ok(Arc::new(from_sums)),
         }
     }
 
@@ -228,10 +242,15 @@ impl SpanResult {
         let texts = self
             .rows
             .iter()
-            .flat_map(|row| &row.labels)
-            .map(String::len);
-        // Each value is stored twice: raw and as a label.
-        let rows = self.rows.len() * 2 * size_of::<CountedRow>() + 2 * texts.sum::<usize>();
+            .flat_map(|row| &row.values)
+            .filter_map(RowValue::text)
+            .map(str::len);
+        let rows = self.rows.iter().map(|row| {
+            size_of_val(row)
+                + size_of_val(row.values.as_slice())
+                + size_of_val(row.metrics.as_slice())
+        });
+        let rows = rows.chain(texts).sum::<usize>();
         size_of::<Self>() + rows + self.groups.memory_bytes() + size_of_val(self.tallies.as_slice())
     }
 
@@ -262,7 +281,7 @@ impl SpanResult {
 
     pub(crate) fn add(
         &mut self,
-        labeler: &Labeler<'_>,
+        plan: &QueryPlan,
         bucket: usize,
         values: Vec<RowValue>,
         inputs: MetricInputs<'_>,
@@ -270,11 +289,11 @@ impl SpanResult {
         if self.rows.len() == ROWS_MAX {
             return Err(QueryError::TooManyRows(ROWS_MAX));
         }
-        if !labeler.plan.imports.is_empty() {
+        if !plan.imports.is_empty() {
             self.tallies.push(tallies(inputs));
         }
         let denominators = &self.denominators_of(bucket, &values);
-        let metrics = labeler.plan.metrics.iter();
+        let metrics = plan.metrics.iter();
         for (metric, error) in metrics.zip(&mut self.errors) {
             *error = error.max(relative_error(
                 *metric,
@@ -282,13 +301,12 @@ impl SpanResult {
                 denominators,
             ));
         }
-        let metrics = labeler.plan.metrics.iter();
+        let metrics = plan.metrics.iter();
         self.rows.push(CountedRow {
             bucket,
-            labels: labeler.labels(&values),
             values,
             metrics: metrics
-                .map(|metric| compute(*metric, inputs, denominators, labeler.plan.rounding()))
+                .map(|metric| compute(*metric, inputs, denominators, plan.rounding()))
                 .collect(),
         });
         Ok(())
@@ -330,7 +348,6 @@ impl SpanResult {
         CountedRow {
             bucket,
             values: Vec::new(),
-            labels: Vec::new(),
             metrics: self.empty_metrics(plan, bucket, &[]),
         }
     }
@@ -361,32 +378,33 @@ impl SpanResult {
 
 /// Converts dimension values to display labels.
 pub(crate) struct Labeler<'a> {
-    pub(crate) plan: &'a QueryPlan,
+    dimensions: &'a [ValueDimension],
     goals: Vec<GoalInfo>,
 }
 
 impl<'a> Labeler<'a> {
     pub(crate) fn new(plan: &'a QueryPlan, source: &SiteView) -> Self {
-        let goals = GoalInfo::all(source);
-        Self { plan, goals }
+        Self {
+            dimensions: &plan.values,
+            goals: GoalInfo::all(source),
+        }
     }
 
-    pub(crate) fn labels(&self, values: &[RowValue]) -> Vec<String> {
-        let dimensions = self.plan.values.iter().zip(values);
-        let labels =
-            dimensions.map(|(dimension, value)| value_label(dimension, value.text(), &self.goals));
-        labels.collect()
+    /// Returns the label of each of a row's values.
+    pub(crate) fn labels<'r>(&'r self, row: &'r CountedRow) -> impl Iterator<Item = &'r str> {
+        let values = self.dimensions.iter().zip(&row.values);
+        values.map(|(dimension, value)| value_label(dimension, value.text(), &self.goals))
     }
 }
 
 /// Returns the label of a dimension's value, or of its remainder if `value` is `None`.
-pub(crate) fn value_label(
+pub(crate) fn value_label<'a>(
     dimension: &ValueDimension,
-    value: Option<&str>,
-    goals: &[GoalInfo],
-) -> String {
+    value: Option<&'a str>,
+    goals: &'a [GoalInfo],
+) -> &'a str {
     match value {
-        None => REMAINDER_LABEL.to_owned(),
+        None => REMAINDER_LABEL,
         Some(id) if dimension.field == Field::Goal => GoalInfo::name_of(goals, id),
         Some(value) => dimension.label(value),
     }

@@ -15,8 +15,9 @@ use ringtail_proto::{HourStart, UnixMillis};
 use ringtail_scan::{Field, OrderGroups};
 
 use crate::{
-    count::{CountedRow, Labeler, SpanResult},
+    count::{CountedRow, SpanResult},
     count_visits::{ScanOutcome, VisitCounter},
+    engine::Attempt,
     error::QueryError,
     groups::GroupVisitors,
     metric::Denominators,
@@ -98,8 +99,12 @@ impl SalesCounter<'_> {
     fn count(&self) -> Result<SpanResult, QueryError> {
         let (plan, visits) = (self.plan, self.visits);
         visits.enter_lane(None)?;
+        if visits.attempt == Attempt::Fast {
+            // This pass only checks the limit of the fast lane, so that no sums are discarded when the query restarts.
+            self.for_each_sale(&mut |_, _| Ok(()))?;
+        }
         let mut result = SpanResult::empty(plan, Denominators::default(), GroupVisitors::default());
-        let labeler = Labeler::new(plan, visits.source);
+
         let currency = visits.site.currency.as_ref().map(|currency| currency.code);
         for ((bucket, values), sums) in self.sums(&mut result)?.take()? {
             let metrics = plan
@@ -108,7 +113,6 @@ impl SalesCounter<'_> {
                 .map(|metric| sums.value(*metric, currency));
             result.rows.push(CountedRow {
                 bucket,
-                labels: labeler.labels(&values),
                 values,
                 metrics: metrics.collect(),
             });

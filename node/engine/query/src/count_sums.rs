@@ -11,7 +11,7 @@ use ringtail_scan::ScanRow;
 
 use crate::{
     cells::{CellReader, day_end},
-    count::{Labeler, RowValue, SpanResult},
+    count::{RowValue, SpanResult},
     error::{QueryError, invalid},
     filter::SingleValueFilter,
     groups::GroupVisitors,
@@ -65,7 +65,7 @@ impl SpanResult {
             converting: range,
             group: VisitorCount::default(),
         };
-        let labeler = Labeler::new(plan, cells.source);
+
         let mut result = Self::empty(plan, denominators, GroupVisitors::default());
         let expired_before = UnixMillis(cells.source.expired_before().0);
         let sums_end = if retained.is_some() {
@@ -127,7 +127,7 @@ impl SpanResult {
                     visits_with_engagement,
                     ..MetricInputs::new(&cell, visitors)
                 };
-                result.add(&labeler, position, values, inputs)?;
+                result.add(plan, position, values, inputs)?;
             }
         }
         result.add_missing_total(plan);

@@ -209,14 +209,14 @@ impl QueryDimension {
 
 impl ValueDimension {
     /// Returns the display label of a value. The empty value gets the same label as in Plausible.
-    pub(crate) fn label(&self, value: &str) -> String {
+    pub(crate) fn label<'a>(&self, value: &'a str) -> &'a str {
         if value.is_empty() {
-            return self.empty_label().to_owned();
+            return self.empty_label();
         }
         if self.entry == StatsDimension::CountryName {
-            return country_name(value).unwrap_or(value).to_owned();
+            return country_name(value).unwrap_or(value);
         }
-        value.to_owned()
+        value
     }
 
     /// Returns the names that match a value in a filter: the value itself, the country name for a code, and Plausible's

@@ -18,7 +18,7 @@ pub(crate) use self::{coverage::ImportCoverage, metrics::tallies};
 use self::{day::ImportedDay, selection::TotalsSelection};
 use crate::{
     cells::CellReader,
-    count::{CountedRow, Labeler, RowValue, SpanResult},
+    count::{CountedRow, RowValue, SpanResult},
     count_visits::VisitCounter,
     engine::Attempt,
     error::QueryError,
@@ -118,12 +118,11 @@ impl TotalsCounter<'_> {
                 tallies.add(&imported);
             }
         }
-        let labeler = Labeler::new(self.plan, self.cells.source);
+
         for ((bucket, values), tallies) in std::mem::take(&mut sums.rows) {
             result.tallies.push(tallies);
             result.rows.push(CountedRow {
                 bucket,
-                labels: labeler.labels(&values),
                 metrics: result.empty_metrics(self.plan, bucket, &values),
                 values,
             });

@@ -80,14 +80,14 @@ impl ValuePattern {
                 goals.to_vec(),
             );
             return Ok(Arc::new(move |value: &str| {
-                matcher.matches(&GoalInfo::name_of(&goals, value))
+                matcher.matches(GoalInfo::name_of(&goals, value))
             }));
         }
         let matcher = TextMatcher::new(self, &self.normalized_values(dimension), pattern_bytes)?;
         // Pages and event names are by far the most numerous values, and only the empty one has another name.
         if dimension.field.is_event_field() {
             let matches_empty =
-                is_exact && (matcher.matches("") || matcher.matches(&dimension.label("")));
+                is_exact && (matcher.matches("") || matcher.matches(dimension.label("")));
             return Ok(Arc::new(move |value: &str| {
                 if value.is_empty() {
                     matches_empty
@@ -102,7 +102,7 @@ impl ValuePattern {
             if !is_exact && value.is_empty() && dimension.is_empty_value_missing() {
                 return false;
             }
-            matcher.matches(&dimension.label(value))
+            matcher.matches(dimension.label(value))
                 || is_exact && dimension.aliases(value).any(|name| matcher.matches(name))
         }))
     }

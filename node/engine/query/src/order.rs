@@ -3,28 +3,37 @@
 use std::{cmp::Ordering, collections::BTreeMap};
 
 use crate::{
-    count::{CountedRow, RowValue},
+    count::{CountedRow, Labeler, RowValue},
     metric_value::{MetricValue, MoneyValue},
     plan::{OrderBy, OrderKey},
 };
 
-/// Sorts the first `sorted_count` rows and leaves the rest after them in any order. The remainder row always comes last
-/// within its time bucket.
-pub(crate) fn sort_rows(rows: &mut [CountedRow], keys: &[OrderKey], sorted_count: usize) {
-    let currencies = currencies(rows);
-    let order = RowOrder { keys, currencies };
-    let compare = |left: &CountedRow, right: &CountedRow| order.compare(left, right);
-    let shown = if sorted_count < rows.len() {
-        rows.select_nth_unstable_by(sorted_count, compare).0
-    } else {
-        rows
+/// Returns the first `count` rows in order. The remainder row always comes last within its time bucket.
+pub(crate) fn first_rows<'a>(
+    rows: &'a [CountedRow],
+    keys: &[OrderKey],
+    labeler: &Labeler<'_>,
+    count: usize,
+) -> Vec<&'a CountedRow> {
+    let order = RowOrder {
+        keys,
+        labeler,
+        currencies: currencies(rows),
     };
-    shown.sort_unstable_by(compare);
+    let compare = |left: &&CountedRow, right: &&CountedRow| order.compare(left, right);
+    let mut first = Vec::from_iter(rows);
+    if count < first.len() {
+        first.select_nth_unstable_by(count, compare);
+        first.truncate(count);
+    }
+    first.sort_unstable_by(compare);
+    first
 }
 
 /// The requested sort order.
 struct RowOrder<'a> {
     keys: &'a [OrderKey],
+    labeler: &'a Labeler<'a>,
     /// The currencies of the rows, main currency first. Money is compared in this order.
     currencies: Vec<String>,
 }
@@ -56,15 +65,16 @@ impl RowOrder<'_> {
             .then_with(|| is_remainder(left).cmp(&is_remainder(right)))
             .then_with(|| self.by_keys(left, right, others))
             .then_with(|| left.bucket.cmp(&right.bucket))
-            .then_with(|| (&left.labels, &left.values).cmp(&(&right.labels, &right.values)))
+            .then_with(|| self.labeler.labels(left).cmp(self.labeler.labels(right)))
+            .then_with(|| left.values.cmp(&right.values))
     }
 
     fn by_keys(&self, left: &CountedRow, right: &CountedRow, keys: &[OrderKey]) -> Ordering {
         for key in keys {
             let ordering = match key.by {
                 OrderBy::Time => left.bucket.cmp(&right.bucket),
-                OrderBy::Value(position) => by_value(left, right, position),
-                OrderBy::Number(position) => by_number(left, right, position),
+                OrderBy::Value(position) => self.by_value(left, right, position),
+                OrderBy::Number(position) => self.by_number(left, right, position),
                 OrderBy::Metric(position) => self.by_metric(left, right, position),
             };
             let directed = if key.is_descending {
@@ -108,20 +118,22 @@ impl RowOrder<'_> {
                 ordering.then_with(|| amount(left, currency).total_cmp(&amount(right, currency)))
             })
     }
-}
 
-/// Compares by label, and by raw value if the labels are equal.
-fn by_value(left: &CountedRow, right: &CountedRow, position: usize) -> Ordering {
-    let labels = left.labels.get(position).cmp(&right.labels.get(position));
-    labels.then_with(|| left.values.get(position).cmp(&right.values.get(position)))
-}
+    /// Compares by label, and by raw value if the labels are equal.
+    fn by_value(&self, left: &CountedRow, right: &CountedRow, position: usize) -> Ordering {
+        let label = |row| self.labeler.labels(row).nth(position);
+        label(left)
+            .cmp(&label(right))
+            .then_with(|| left.values.get(position).cmp(&right.values.get(position)))
+    }
 
-/// Compares labels as numbers. Other labels come last.
-fn by_number(left: &CountedRow, right: &CountedRow, position: usize) -> Ordering {
-    let number = |row: &CountedRow| row.labels.get(position)?.parse::<u64>().ok();
-    number(left)
-        .unwrap_or(u64::MAX)
-        .cmp(&number(right).unwrap_or(u64::MAX))
+    /// Compares labels as numbers. Other labels come last.
+    fn by_number(&self, left: &CountedRow, right: &CountedRow, position: usize) -> Ordering {
+        let number = |row| self.labeler.labels(row).nth(position)?.parse::<u64>().ok();
+        number(left)
+            .unwrap_or(u64::MAX)
+            .cmp(&number(right).unwrap_or(u64::MAX))
+    }
 }
 
 fn is_remainder(row: &CountedRow) -> bool {

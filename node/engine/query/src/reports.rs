@@ -1,6 +1,8 @@
 //! Computes the response of a report from a request and a site's state.
 
-use hashbrown::HashMap;
+use std::sync::Arc;
+
+use hashbrown::{HashMap, HashSet};
 
 use ringtail_analytics::{SiteView, TotalsCatalog};
 use ringtail_api_model::{
@@ -14,7 +16,7 @@ use crate::{
     change::change,
     comparison::CompareOption,
     consistency_token::ConsistencyToken,
-    count::{CountedRow, REMAINDER_LABEL, RowValue, SpanResult},
+    count::{CountedRow, Labeler, REMAINDER_LABEL, RowValue, SpanResult},
     count_visits::VisitCounter,
     dimension::{Interval, QueryDimension},
     engine::{LaneRequest, ReportEngine},
@@ -23,7 +25,7 @@ use crate::{
     imported::ImportCoverage,
     metric::empty_total,
     metric_value::MetricValue,
-    order::sort_rows,
+    order::first_rows,
     plan::{OrderBy, QueryPlan, Span},
     replica_position::ReplicaPosition,
     source::{GoalInfo, ReplicaView, SiteInfo},
@@ -114,25 +116,30 @@ impl ReportEngine {
             None => None,
         };
         if plan.include.empty_buckets {
-            result.add_empty_buckets(plan, &plan.main);
+            Arc::make_mut(&mut result).add_empty_buckets(plan, &plan.main);
         }
         let skipped = usize::try_from(plan.pagination.offset).unwrap_or(usize::MAX);
         let taken = plan.pagination.limit as usize;
-        sort_rows(&mut result.rows, &plan.order, skipped.saturating_add(taken));
+        let labeler = Labeler::new(plan, replica.source);
+        let first = first_rows(
+            &result.rows,
+            &plan.order,
+            &labeler,
+            skipped.saturating_add(taken),
+        );
+        let shown = first.get(skipped..).unwrap_or_default();
         let total_rows = result.rows.len();
         let response = ResponseBuilder {
             plan,
             site,
+            labeler,
             position: replica.position,
         };
         let before = compared
             .as_ref()
-            .map(|(span, result)| ComparedSpan::new(span, result));
-        let results = result
-            .rows
+            .map(|(span, result)| ComparedSpan::new(span, result, shown));
+        let results = shown
             .iter()
-            .skip(skipped)
-            .take(taken)
             .map(|row| response.row(row, &result, before.as_ref()))
             .collect();
         Ok(StatsResponse {
@@ -142,7 +149,7 @@ impl ReportEngine {
                 ..response.meta(
                     replica.source,
                     &result,
-                    compared.as_ref().map(|(_, other)| other),
+                    compared.as_ref().map(|(_, other)| other.as_ref()),
                 )
             },
             query: response.echo(),
@@ -154,13 +161,14 @@ impl ReportEngine {
 struct ComparedSpan<'a> {
     span: &'a Span,
     result: &'a SpanResult,
-    /// The rows, keyed by bucket index and dimension values.
+    /// The rows with the values of a shown row, keyed by bucket index and dimension values.
     rows: HashMap<(usize, &'a [RowValue]), &'a CountedRow>,
 }
 
 impl<'a> ComparedSpan<'a> {
-    fn new(span: &'a Span, result: &'a SpanResult) -> Self {
-        let rows = result.rows.iter();
+    fn new(span: &'a Span, result: &'a SpanResult, shown: &[&CountedRow]) -> Self {
+        let shown = HashSet::<_>::from_iter(shown.iter().map(|row| &row.values));
+        let rows = result.rows.iter().filter(|row| shown.contains(&row.values));
         let rows = rows.map(|row| ((row.bucket, row.values.as_slice()), row));
         Self {
             span,
@@ -174,6 +182,7 @@ impl<'a> ComparedSpan<'a> {
 struct ResponseBuilder<'a> {
     plan: &'a QueryPlan,
     site: &'a SiteInfo,
+    labeler: Labeler<'a>,
     position: ReplicaPosition,
 }
 
@@ -224,7 +233,7 @@ impl ResponseBuilder<'_> {
 
     /// Returns the row's dimension labels, taking the time label from a bucket of `span`.
     fn labels(&self, span: &Span, bucket: usize, row: &CountedRow) -> Vec<String> {
-        let mut labels = row.labels.iter();
+        let mut labels = self.labeler.labels(row);
         let dimensions = self.plan.dimensions.iter();
         dimensions
             .map(|dimension| match dimension {
@@ -232,7 +241,7 @@ impl ResponseBuilder<'_> {
                     .buckets
                     .get(bucket)
                     .map_or_else(String::new, |bucket| bucket.label.clone()),
-                QueryDimension::Value(_) => labels.next().cloned().unwrap_or_default(),
+                QueryDimension::Value(_) => labels.next().unwrap_or_default().to_owned(),
             })
             .collect()
     }

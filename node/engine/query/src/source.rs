@@ -45,9 +45,9 @@ impl GoalInfo {
     }
 
     /// Returns the name of the goal whose id is `value`, or the id itself if the goal has been removed.
-    pub(crate) fn name_of(goals: &[Self], value: &str) -> String {
-        let goal = goals.iter().find(|goal| goal.id.to_string() == value);
-        goal.map_or_else(|| value.to_owned(), |goal| goal.name.clone())
+    pub(crate) fn name_of<'a>(goals: &'a [Self], value: &'a str) -> &'a str {
+        let goal = goals.iter().find(|goal| value.parse() == Ok(goal.id));
+        goal.map_or(value, |goal| &goal.name)
     }
 
     /// Returns true if `name` is Plausible's name for this page goal, such as `Visit /register`.

@@ -9,7 +9,7 @@ use ringtail_scan::{Field, Filter, Matcher, Measure, ScanResult};
 
 use crate::{
     cells::CellReader,
-    count::{Labeler, RowValue, SpanResult},
+    count::{RowValue, SpanResult},
     count_visits::{ScanOutcome, Scanner, VisitCounter, is_conversion_field, only_totals},
     dimension::{Cycle, ValueDimension},
     error::{QueryError, invalid},
@@ -20,6 +20,8 @@ use crate::{
 
 /// A query by a cycle holds a list of all hours in its range, so the range is limited.
 const CYCLE_YEARS_MAX: i64 = 50;
+/// The number of rows between two checks for a cancellation.
+const ROWS_PER_POLL: usize = 64;
 
 /// The scan of one span of a plan.
 pub(crate) struct SpanScan<'a> {
@@ -57,13 +59,14 @@ impl SpanScan<'_> {
             group: VisitorCount::default(),
         };
         let groups = self.groups(&fields)?;
-        let labeler = Labeler::new(plan, self.counter.source);
+
         let mut result = SpanResult::empty(plan, range_shares, groups);
         result.overflow_events = scan_result.unlisted_events;
         result.lacks_values = scan_result.lacks_values;
         result.exceeds_exact_sums = exceeds_exact_sums(&scan_result, &range_shares);
+        result.rows.reserve_exact(scan_result.rows.len());
         for row in scan_result.rows {
-            if self.counter.poll() {
+            if result.rows.len().is_multiple_of(ROWS_PER_POLL) && self.counter.poll() {
                 return Err(QueryError::TimedOut);
             }
             let values = row.values.into_iter().map(RowValue::from);
@@ -75,7 +78,7 @@ impl SpanScan<'_> {
                 users: row.users,
                 vitals: row.vitals.into_p75(),
             };
-            result.add(&labeler, row.bucket, values.collect(), inputs)?;
+            result.add(plan, row.bucket, values.collect(), inputs)?;
         }
         result.add_missing_total(plan);
         Ok(ScanOutcome::Counted(Arc::new(result)))

@@ -61,10 +61,18 @@ impl DistinctIds {
 
     #[inline(always)]
     pub(crate) fn add(&mut self, id: u64, set: u32) {
+        self.add_if(true, id, set);
+    }
+
+    /// Like [`Self::add`], under a condition. It avoids a branch on that condition, which the CPU could not predict.
+    #[inline(always)]
+    pub(crate) fn add_if(&mut self, condition: bool, id: u64, set: u32) {
         // The factor is odd, so different ids have different hashes.
         let hash = id.wrapping_mul(0x9E37_79B9_7F4A_7C15);
         if self.kept.contains(&bin_of(hash)) {
+            let len = self.pending.len() + usize::from(condition);
             self.pending.push((hash, set));
+            self.pending.truncate(len);
             if self.pending.len() == PENDING_MAX {
                 self.flush();
             }

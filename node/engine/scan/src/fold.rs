@@ -1,6 +1,7 @@
 //! Aggregation of visits into metrics, with filters and grouped by several fields. The metrics are defined in
 //! `ops/docs/definitions.md`.
 
+mod by_column;
 mod engagement;
 mod prefilter;
 mod visit_metrics;
@@ -59,13 +60,13 @@ impl Tallies {
         }
     }
 
-    /// Returns the approximate memory of the rows without their ids. A report holds each value as a text and as a label.
+    /// Returns the approximate memory of the rows without their ids. Each row has a copy of its values.
     pub(crate) fn rows_bytes(&self) -> usize {
         let rows = self.rows.len();
         let texts = self
             .groups
             .texts()
-            .map(|texts| texts.bytes() + 2 * rows * texts.mean_len());
+            .map(|texts| texts.bytes() + rows * texts.mean_len());
         rows * ROW_BYTES + texts.sum::<usize>()
     }
 }
@@ -174,7 +175,10 @@ impl<'a> ScanFold<'a> {
     fn open(&mut self, segment: &SegmentRef<'_>) {
         if let Some(is_split @ None) = self.is_split.get_mut(segment.block_index as usize) {
             *is_split = Some(self.query.splits_an_hour(&segment.block.span()));
-            if self.counts_all && has_hour_in(segment.block, &self.visits.range) {
+            if self.counts_all
+                && has_hour_in(segment.block, &self.visits.range)
+                && !self.can_count_by_column(segment.block_index, segment.block)
+            {
                 self.tallies
                     .groups
                     .preload(segment.block_index, self.blocks);
@@ -201,6 +205,17 @@ impl<'a> ScanFold<'a> {
     pub(crate) fn count_alone(&mut self, segments: &[SegmentRef<'_>]) -> &ScanRow {
         match segments {
             [segment] if self.counts_all && segment.unlisted().is_none() => {
+                self.open(segment);
+                if self.query.measures.is_empty()
+                    && segment.segment.is_attended()
+                    && !self.is_split(segment)
+                    && self.tallies.rows.bucket(segment.time_ms(0)).is_some()
+                {
+                    return self
+                        .tallies
+                        .rows
+                        .total_of_visit(&segment.block.counts(segment.segment));
+                }
                 self.count_passing(*segment)
             }
             _ => self.count(segments),

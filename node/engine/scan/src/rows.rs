@@ -1,8 +1,14 @@
 //! Accumulation of a scan's result rows.
 
-use std::{mem::take, ops::Range};
+use std::{
+    mem::{replace, take},
+    ops::Range,
+};
 
-use ringtail_analytics::{Cell, Precision, block::IdMap};
+use ringtail_analytics::{
+    Cell, Precision,
+    block::{IdMap, SegmentTotals},
+};
 use ringtail_proto::{Reservation, Text, UnixMillis};
 
 use crate::{
@@ -31,6 +37,7 @@ struct RowDetails {
 }
 
 /// The sums that few queries need.
+#[derive(Clone)]
 pub(crate) struct ExtraSums {
     pub(crate) cell: Cell,
     pub(crate) bounce_base_visits: u64,
@@ -72,6 +79,29 @@ impl ExtraSums {
     }
 }
 
+/// A row of one thread. It is much smaller than a [`ScanRow`].
+#[derive(Clone)]
+pub(crate) struct PartialRow {
+    counts: Counts,
+    pub(crate) values: Vec<Option<Text>>,
+    extra: Option<Box<ExtraSums>>,
+}
+
+impl PartialRow {
+    pub(crate) const fn bucket(&self) -> usize {
+        self.counts.bucket as usize
+    }
+
+    /// Returns the row without its distinct ids.
+    pub(crate) fn into_row(self) -> ScanRow {
+        let extra = self.extra.map_or_else(ExtraSums::default, |it| *it);
+        ScanRow {
+            visitors: 0,
+            ..extra.into_row(self.counts, self.values)
+        }
+    }
+}
+
 /// All result rows, by time bucket and group.
 pub(crate) struct RowAccumulator {
     buckets: Vec<Range<UnixMillis>>,
@@ -108,6 +138,8 @@ pub(crate) struct RowAccumulator {
 const OUTSIDE: u32 = u32::MAX;
 /// The bucket of the placeholder row.
 const NEVER: u32 = u32::MAX - 1;
+/// The index of the placeholder row.
+pub(crate) const NO_ROW: u32 = 0;
 
 impl RowAccumulator {
     pub(crate) fn new(buckets: &[Range<UnixMillis>]) -> Self {
@@ -197,6 +229,41 @@ impl RowAccumulator {
         counts.visit = self.visits;
     }
 
+    /// Returns the index of a row for [`Self::count_in_rows`], and creates the row if necessary.
+    #[inline]
+    pub(crate) fn index_of(&mut self, bucket: u32, group: u32) -> u32 {
+        let latest = self.latest.get(group as usize).copied().unwrap_or_default();
+        match self.counts.get(latest as usize) {
+            Some(counts) if counts.bucket == bucket => latest,
+            _ => self.move_group(bucket, group) as u32,
+        }
+    }
+
+    /// Counts a whole visit, given the row of each event and whether it is a page view. The row [`NO_ROW`] counts nowhere.
+    #[inline]
+    pub(crate) fn count_in_rows(
+        &mut self,
+        visitor: u64,
+        events: impl Iterator<Item = (u32, bool)>,
+    ) {
+        self.visits += 1;
+        // The loop has no unpredictable branch, so that the loads of several rows overlap.
+        for (index, is_pageview) in events {
+            let Some(counts) = self.counts.get_mut(index as usize) else {
+                continue;
+            };
+            let is_first = replace(&mut counts.visit, self.visits) != self.visits;
+            counts.events += 1;
+            counts.pageviews += u64::from(is_pageview);
+            counts.visits += u32::from(is_first);
+            self.ids.add_if(
+                is_first & self.lists_visitors & (index != NO_ROW),
+                visitor,
+                2 * index,
+            );
+        }
+    }
+
     #[inline(never)]
     fn count_without_visit(&mut self, bucket: Option<u32>, group: u32, events: u32) {
         if let Some(extra) = self.extra(bucket, group) {
@@ -284,12 +351,12 @@ impl RowAccumulator {
     pub(crate) fn finish(
         self,
         groups: &Groups,
-    ) -> (DistinctIds, impl Iterator<Item = Option<ScanRow>>) {
+    ) -> (DistinctIds, impl Iterator<Item = Option<PartialRow>>) {
         let rows = self.rows.into_iter().zip(self.counts).map(|(row, counts)| {
-            (counts.bucket < NEVER).then(|| {
-                row.extra
-                    .map_or_else(ExtraSums::default, |it| *it)
-                    .into_row(counts, groups.values(row.group))
+            (counts.bucket < NEVER).then(|| PartialRow {
+                counts,
+                values: groups.values(row.group),
+                extra: row.extra,
             })
         });
         (self.ids, rows)
@@ -306,8 +373,27 @@ impl RowAccumulator {
         let (extra, counts) = found
             .map(|(row, counts)| (row.extra.take(), take(counts)))
             .unwrap_or_default();
+        self.set_total(extra, counts)
+    }
+
+    /// Returns the row that [`Self::take_total`] would return after one visit with these sums and no other measure.
+    #[inline]
+    pub(crate) fn total_of_visit(&mut self, totals: &SegmentTotals) -> &ScanRow {
+        let visits = u32::from(totals.events > 0);
+        let counts = Counts {
+            events: totals.events.into(),
+            pageviews: totals.pageviews.into(),
+            visits,
+            visit: visits,
+            bucket: 0,
+        };
+        self.set_total(None, counts)
+    }
+
+    #[inline(always)]
+    fn set_total(&mut self, extra: Option<Box<ExtraSums>>, counts: Counts) -> &ScanRow {
         let (total, had_extra) = &mut self.total;
-        if std::mem::replace(had_extra, extra.is_some()) || *had_extra {
+        if replace(had_extra, extra.is_some()) || *had_extra {
             *total = extra.unwrap_or_default().into_row(counts, Vec::new());
         } else {
             // Building a whole row takes as long as counting its visit.

@@ -43,7 +43,7 @@ pub struct ScanLimits {
     pub rows_max: usize,
     /// The maximum size of the data that a short query reads, or `None` for a query that may take long.
     pub read_bytes_max: Option<usize>,
-    /// The size at which a window ends. It does not affect results.
+    /// The maximum size of a window, which its last block can exceed. It does not affect results.
     pub window_bytes: usize,
     /// The memory in which each thread counts distinct ids. With less, a scan needs more passes.
     pub ids_bytes_max: usize,

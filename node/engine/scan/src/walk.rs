@@ -54,7 +54,7 @@ impl<'a> Scan<'a> {
     /// # Errors
     /// Fails if a limit is reached, a row is corrupt, or the scan is cancelled.
     pub fn run(&self, source: &ScanSource<'_>) -> Result<ScanResult, ScanError> {
-        let (mut result, mut positions) = (ScanResult::default(), RowPositions::new());
+        let (mut result, mut positions) = (ScanResult::default(), RowPositions::default());
         let has_no_groups =
             self.query.goals.is_empty() && self.query.group_by.contains(&Field::Goal);
         let buckets = self

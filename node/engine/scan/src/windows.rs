@@ -19,6 +19,10 @@ use crate::{
 
 /// The length of a window of sales.
 const SALES_WINDOW_MS: i64 = 8 * DAY_MS;
+/// A window of small blocks ends at this size, so that the next one reuses its memory instead of touching new pages.
+const SMALL_WINDOW_BYTES: usize = 4 << 20;
+/// With fewer blocks, the neighbours of a window would be too much of its work.
+const SMALL_WINDOW_BLOCKS_MIN: usize = 12;
 
 /// The form in which a query reads stored visits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -168,23 +172,28 @@ impl Cursor<'_> {
         if self.loaded.is_empty() {
             self.loaded = first_hour..first_hour;
         }
-        let own = self
+        let mut own = self
             .blocks
             .iter()
             .filter(|block| block.hour.0 >= first_hour);
-        let bytes: usize = own.map(|block| block.memory_bytes()).sum();
-        if bytes < self.source.limits.window_bytes {
-            self.load(
-                self.loaded.end..range.end,
-                self.source.limits.window_bytes - bytes,
-            )?;
+        let (mut blocks, mut bytes, bytes_max) = (0, 0, self.source.limits.window_bytes);
+        let mut fills_window = |block: &VisitBlock| {
+            (blocks, bytes) = (blocks + 1, bytes + block.memory_bytes());
+            bytes >= bytes_max || bytes >= SMALL_WINDOW_BYTES && blocks >= SMALL_WINDOW_BLOCKS_MIN
+        };
+        if !own.any(|block| fills_window(block)) {
+            self.load(self.loaded.end..range.end, fills_window)?;
         }
         Ok(self.loaded.end)
     }
 
-    /// Loads the hours of a range that borders on those already loaded, until their size reaches `bytes_max`.
-    fn load(&mut self, range: Range<i64>, bytes_max: usize) -> Result<(), ScanError> {
-        let (source, mut bytes) = (self.source, 0);
+    /// Loads the hours of a range that borders on those already loaded, until `is_last` returns true.
+    fn load(
+        &mut self,
+        range: Range<i64>,
+        mut is_last: impl FnMut(&VisitBlock) -> bool,
+    ) -> Result<(), ScanError> {
+        let source = self.source;
         let mut add = |block: Arc<VisitBlock>| -> Flow {
             let end = source
                 .view
@@ -192,12 +201,12 @@ impl Cursor<'_> {
                 .hour_end(HourStart(block.span().end - HOUR_MS))
                 .0;
             self.loaded = self.loaded.start.min(block.hour.0)..self.loaded.end.max(end);
-            bytes += block.memory_bytes();
+            let is_last = is_last(&block);
             self.blocks.push(block);
-            Ok(if bytes < bytes_max {
-                ControlFlow::Continue(())
-            } else {
+            Ok(if is_last {
                 ControlFlow::Break(())
+            } else {
+                ControlFlow::Continue(())
             })
         };
         let flow = if self.form == BlockForm::Hours {
@@ -243,8 +252,8 @@ impl Cursor<'_> {
         };
         let start = hour_of(first_ms).0.max(near.start);
         let end = zone.hour_end(hour_of(last_ms.min(near.end - 1))).0;
-        self.load(start..self.loaded.start, usize::MAX)?;
-        self.load(self.loaded.end..end, usize::MAX)?;
+        self.load(start..self.loaded.start, |_| false)?;
+        self.load(self.loaded.end..end, |_| false)?;
         Ok(near)
     }
 }

@@ -271,7 +271,7 @@ impl PackedColumn {
     }
 
     /// Returns the largest number, or 0 if the column is empty.
-    pub(crate) fn largest(&self) -> u32 {
+    pub fn largest(&self) -> u32 {
         let mut planes = self.planes.chunks_exact(self.len.max(1));
         match (planes.next(), planes.next(), planes.next()) {
             (Some(low), None, _) => low.iter().copied().fold(0, u8::max).into(),

@@ -159,7 +159,7 @@ impl<'a> AnalysisContext<'a> {
         let goals = &self.goals;
         Ok(Grouping {
             field: dimension.field.clone(),
-            label: Box::new(move |value| value_label(&dimension, value, goals)),
+            label: Box::new(move |value| value_label(&dimension, value, goals).to_owned()),
         })
     }
 

@@ -58,10 +58,7 @@ fn report_can_be_cancelled_at_every_step_without_affecting_later_ones() {
                     "every poll could cancel the report"
                 );
                 assert_eq!(rows(&response.unwrap()), expected);
-                assert!(
-                    polls_max > 6,
-                    "cancellation is polled twice for each of three rows"
-                );
+                assert!(polls_max > 6, "a report can be cancelled at several steps");
                 break;
             }
         }

@@ -4,6 +4,7 @@
 mod analyses;
 mod bad_input;
 mod breakdowns;
+mod by_column;
 mod calendar_comparisons;
 mod cause_rates;
 mod changes;

@@ -1,6 +1,7 @@
 //! Merges the rows of a scan's threads, and counts their distinct ids.
 
 use std::{
+    hash::BuildHasher as _,
     ops::Range,
     sync::{
         Arc,
@@ -8,22 +9,49 @@ use std::{
     },
 };
 
-use hashbrown::HashMap;
-use ringtail_proto::{HourStart, Reservation, Text};
+use hashbrown::{DefaultHashBuilder, HashTable};
+use ringtail_proto::{HourStart, Reservation};
 
 use crate::{
     ScanError, ScanResult, ScanRow, ScanSource,
     distinct::{DistinctIds, ID_BINS},
     fold::Tallies,
+    rows::PartialRow,
 };
 
+/// The number of sets between two checks of the limits. Each row has two.
+const SETS_PER_CHECK: usize = 512;
+
 /// The position of each row in a result, by its bucket and values.
-pub(super) type RowPositions = HashMap<(usize, Vec<Option<Text>>), usize>;
+#[derive(Default)]
+pub(super) struct RowPositions {
+    /// The hash of each row's key, and its position.
+    table: HashTable<(u64, usize)>,
+    hasher: DefaultHashBuilder,
+}
+
+impl RowPositions {
+    /// Returns the position of the row with the same key. A new row gets the one after the last of `rows`.
+    fn get_or_insert(&mut self, row: &PartialRow, rows: &[ScanRow]) -> usize {
+        let hash = self.hasher.hash_one((row.bucket(), &row.values));
+        let has_key = |(own_hash, position): &(u64, usize)| {
+            *own_hash == hash
+                && rows
+                    .get(*position)
+                    .is_some_and(|it| it.bucket == row.bucket() && it.values == row.values)
+        };
+        self.table
+            .entry(hash, has_key, |(hash, _)| *hash)
+            .or_insert((hash, rows.len()))
+            .get()
+            .1
+    }
+}
 
 /// The rows of some windows.
 pub(super) struct PartialRows {
     /// In the order of their sets of ids. A row outside the range is `None`.
-    rows: Vec<Option<ScanRow>>,
+    rows: Vec<Option<PartialRow>>,
     pub(super) ids: Arc<DistinctIds>,
     unlisted_events: u64,
     last_unlisted_hour: Option<HourStart>,
@@ -83,6 +111,14 @@ pub(super) fn merge(
     let is_first_pass = bins.start == 0;
     let has_distinct_rows = parts.len() == 1 && bins.len() == ID_BINS;
     let (mut lists, mut lists_memory) = (Vec::new(), Vec::new());
+    // Growing would copy the rows, whereas unused capacity is never touched.
+    result.rows.reserve_exact(
+        parts
+            .iter()
+            .filter(|_| is_first_pass)
+            .map(|it| it.rows.len())
+            .sum(),
+    );
     for part in parts {
         lists_memory.push(part.ids_memory);
         if is_first_pass {
@@ -91,9 +127,7 @@ pub(super) fn merge(
             result.lacks_values |= part.lacks_values;
             result.memory.push(part.rows_memory);
         }
-        result
-            .rows
-            .reserve(part.rows.len().saturating_sub(result.rows.len()));
+
         let mut sets = Vec::new();
         for row in part.rows {
             let Some(row) = row else {
@@ -104,19 +138,20 @@ pub(super) fn merge(
             let position = if has_distinct_rows {
                 next
             } else {
-                *positions
-                    .entry((row.bucket, row.values.clone()))
-                    .or_insert(next)
+                positions.get_or_insert(&row, &result.rows)
             };
             result.lacks_values |= row.values.contains(&None);
             match result.rows.get_mut(position) {
-                Some(known) if is_first_pass => known.add_sums(&row),
+                Some(known) if is_first_pass => known.add_sums(&row.into_row()),
                 Some(_) => {}
-                None => result.rows.push(ScanRow { visitors: 0, ..row }),
+                None => result.rows.push(row.into_row()),
             }
             sets.extend([0, 1].map(|set| Some(2 * position as u32 + set)));
-            source.check_rows(result.rows.len())?;
+            if sets.len().is_multiple_of(SETS_PER_CHECK) {
+                source.check_rows(result.rows.len())?;
+            }
         }
+        source.check_rows(result.rows.len())?;
         lists.push((part.ids, sets));
     }
     if lists.iter().all(|(ids, _)| ids.memory_bytes() == 0) {

@@ -167,7 +167,7 @@ fn count_window(
             Ok(())
         }
     };
-    let mut partial = Vec::new();
+    let (mut partial, mut by_column) = (Vec::new(), Vec::new());
     for (index, block) in visits.blocks.iter().enumerate() {
         check(&fold.tallies)?;
         let passes = fold.prefilter(index)?;
@@ -176,6 +176,7 @@ fn count_window(
             check(&fold.tallies)?;
             selections.insert(block, &passes);
         }
+        let can_count_by_column = fold.can_count_by_column(index as u32, block);
         let candidates = visits.candidates(index);
         let segments = block.segments().get(candidates.clone()).unwrap_or_default();
         let numbered = (candidates.start as u32..).zip(segments);
@@ -190,14 +191,18 @@ fn count_window(
             } else if let Some(segment) =
                 SegmentRef::new(index as u32, block, number).filter(|it| visits.owns(&[*it]))
             {
-                if passes == SegmentMatch::Yes {
-                    fold.count_passing(segment)
-                } else {
-                    fold.count(&[segment])
+                match passes {
+                    SegmentMatch::Yes if can_count_by_column && segment.segment.is_attended() => {
+                        by_column.push(segment)
+                    }
+                    SegmentMatch::Yes => fold.count_passing(segment),
+                    _ => fold.count(&[segment]),
                 }
                 check_sometimes(fold)?;
             }
         }
+        fold.count_by_column(&by_column);
+        by_column.clear();
     }
     if partial
         .iter()
