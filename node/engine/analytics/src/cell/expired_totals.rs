@@ -66,7 +66,7 @@ fn day_totals(
         let total = rollup.table(Dimension::Total).cloned();
         hours.push((hour, total.unwrap_or(CellTable::new(Dimension::Total))));
     }
-    let mut dimensions = sums.0;
+    let mut dimensions = sums.finish();
     dimensions.retain(|(dimension, _)| *dimension != Dimension::Total);
     let totals = hours.into_iter().map(|(hour, total)| HourTotals {
         hour_ms: hour.0,

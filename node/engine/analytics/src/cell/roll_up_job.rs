@@ -9,7 +9,7 @@ use ringtail_proto::{HourStart, RowReadError, RowReader, RowWrite, SiteRow, Unix
 use super::{
     fold::fold_hour,
     rollup::{DimensionRollup, HourRollup, rollup_dimensions},
-    table::CellTable,
+    table::{CellTable, TableSum},
     wire::RollupDecodeError,
 };
 use crate::{Dimension, HourRows, RowError, SiteHeader, Zone, zone::DAY_MS};
@@ -159,7 +159,7 @@ impl RollUpPass<'_> {
         for (row, bytes) in &rollups {
             sums.add(&full_hour_rollup(self.rows, *row, bytes, self.sketch_key)?);
         }
-        for (dimension, sum) in sums.0 {
+        for (dimension, sum) in sums.finish() {
             write_rollup(day_row(day, dimension), dimension, &[sum], &mut self.writes);
         }
         Ok(true)
@@ -168,16 +168,27 @@ impl RollUpPass<'_> {
 
 /// The merged tables of a day's hours, for the dimensions that have values.
 #[derive(Default)]
-pub(super) struct DaySums(pub(super) Vec<(Dimension, CellTable)>);
+pub(super) struct DaySums(Vec<(Dimension, TableSum)>);
 
 impl DaySums {
     pub(super) fn add(&mut self, hour: &HourRollup) {
         for (dimension, table) in hour.tables() {
             match self.0.iter_mut().find(|(known, _)| known == dimension) {
-                Some((_, sum)) => sum.merge(table),
-                None => self.0.push((*dimension, table.clone())),
+                Some((_, sum)) => sum.add(table),
+                None => {
+                    let mut sum = TableSum::new(table.precision());
+                    sum.add(table);
+                    self.0.push((*dimension, sum));
+                }
             }
         }
+    }
+
+    pub(super) fn finish(self) -> Vec<(Dimension, CellTable)> {
+        self.0
+            .into_iter()
+            .map(|(dimension, sum)| (dimension, sum.finish()))
+            .collect()
     }
 }
 

@@ -172,32 +172,9 @@ impl CellTable {
     /// Merges tables of one dimension without truncating.
     #[must_use]
     pub fn merge_all<'a>(precision: Precision, tables: impl IntoIterator<Item = &'a Self>) -> Self {
-        let mut index_by_value: HashMap<Text, usize> = HashMap::new();
-        let mut cells: Vec<(Text, Cell)> = Vec::new();
-        let mut remainder: Option<Remainder> = None;
-        for table in tables {
-            for (value, cell) in &table.cells {
-                let existing = index_by_value
-                    .get(value)
-                    .and_then(|index| cells.get_mut(*index));
-                match existing {
-                    Some((_, existing)) => existing.merge(cell),
-                    None => {
-                        index_by_value.insert(value.clone(), cells.len());
-                        cells.push((value.clone(), cell.clone()));
-                    }
-                }
-            }
-            if let Some(other_remainder) = &table.remainder {
-                add_remainder(
-                    &mut remainder,
-                    precision,
-                    other_remainder.values,
-                    &other_remainder.cell,
-                );
-            }
-        }
-        Self::from_cells(cells, remainder, precision)
+        let mut sum = TableSum::new(precision);
+        tables.into_iter().for_each(|table| sum.add(table));
+        sum.finish()
     }
 
     /// Keeps the `values_max` values with the most events, breaking ties by value, and merges the others into the
@@ -214,6 +191,45 @@ impl CellTable {
             add_remainder(&mut self.remainder, self.precision, 1, &cell);
         }
         Self::from_cells(self.cells, self.remainder, self.precision)
+    }
+}
+
+/// The sum of some tables of one dimension. Adding a table takes time in proportion to that table, not to the sum.
+pub(super) struct TableSum {
+    index_by_value: HashMap<Text, usize>,
+    cells: Vec<(Text, Cell)>,
+    remainder: Option<Remainder>,
+    precision: Precision,
+}
+
+impl TableSum {
+    pub(super) fn new(precision: Precision) -> Self {
+        Self {
+            index_by_value: HashMap::new(),
+            cells: Vec::new(),
+            remainder: None,
+            precision,
+        }
+    }
+
+    pub(super) fn add(&mut self, table: &CellTable) {
+        for (value, cell) in &table.cells {
+            let index = self.index_by_value.get(value);
+            match index.and_then(|index| self.cells.get_mut(*index)) {
+                Some((_, existing)) => existing.merge(cell),
+                None => {
+                    self.index_by_value.insert(value.clone(), self.cells.len());
+                    self.cells.push((value.clone(), cell.clone()));
+                }
+            }
+        }
+        if let Some(Remainder { values, cell }) = &table.remainder {
+            add_remainder(&mut self.remainder, self.precision, *values, cell);
+        }
+    }
+
+    pub(super) fn finish(self) -> CellTable {
+        CellTable::from_cells(self.cells, self.remainder, self.precision)
     }
 }
 

@@ -7,6 +7,7 @@ use ringtail_proto::{
     EVENT_AGE_HOURS_MAX, HourStart, LogIndex, RowReader, RowWrite, SiteRow, UnixMillis,
 };
 use serde::{Deserialize, Serialize};
+use smallvec::{SmallVec, smallvec};
 
 use super::{id_filter::IdFilter, id_rows::for_each_id_row, open_hour::OpenHour};
 use crate::{state::error::StateError, values::ChunkedVec, zone::HOUR_MS};
@@ -32,6 +33,14 @@ enum IdHour {
     Open(Box<OpenHour>),
     /// All ids are in rows, and only a filter is in memory.
     Closed(IdFilter),
+}
+
+/// The hours in which an id must be searched.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum IdScope {
+    AllHours,
+    /// The filters of all closed hours have ruled out the id.
+    OpenHours,
 }
 
 /// The retained hours as stored in the site row, each with a flag that is `true` if it is closed.
@@ -69,10 +78,31 @@ impl Dedup {
         }
     }
 
+    /// Returns the hours that can have each of some ids. The result is valid until the next checkpoint.
+    ///
+    /// The filters of a large site exceed the CPU cache. Testing all ids against one filter at a time lets the loads overlap.
+    pub(crate) fn scopes_of(&self, hashes: &[u64]) -> SmallVec<[IdScope; 16]> {
+        let mut marks: SmallVec<[bool; 16]> = smallvec![false; hashes.len()];
+        for ids in self.hours.values() {
+            if let IdHour::Closed(filter) = ids {
+                filter.mark_candidates(hashes, &mut marks);
+            }
+        }
+        let scope = |is_marked| {
+            if is_marked {
+                IdScope::AllHours
+            } else {
+                IdScope::OpenHours
+            }
+        };
+        marks.into_iter().map(scope).collect()
+    }
+
     /// Returns the log index at which an id was first accepted, unless the id has expired at `leader_time`.
     pub(crate) fn find(
         &self,
         hash: u64,
+        scope: IdScope,
         leader_time: UnixMillis,
         rows: &dyn RowReader,
     ) -> Result<Option<LogIndex>, StateError> {
@@ -82,7 +112,9 @@ impl Dedup {
             }
             let index = match ids {
                 IdHour::Open(open) => open.find(*hour, hash, rows)?,
-                IdHour::Closed(filter) if filter.may_contain(hash) => {
+                IdHour::Closed(filter)
+                    if scope == IdScope::AllHours && filter.may_contain(hash) =>
+                {
                     find_in_rows(*hour, hash, rows)?
                 }
                 IdHour::Closed(_) => None,

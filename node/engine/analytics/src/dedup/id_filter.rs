@@ -76,19 +76,25 @@ impl IdFilter {
 
     /// Returns `false` if the hash is definitely not in the filter.
     pub(crate) fn may_contain(&self, hash: u64) -> bool {
+        let mut is_marked = false;
+        self.mark_candidates(&[hash], std::slice::from_mut(&mut is_marked));
+        is_marked
+    }
+
+    /// Sets the mark of each hash that may be in the filter, and leaves the other marks unchanged.
+    #[inline]
+    pub(crate) fn mark_candidates(&self, hashes: &[u64], marks: &mut [bool]) {
         let Some([_, kind, body @ ..]) = self.row.get(..) else {
-            return false;
+            return;
         };
-        match *kind {
-            FUSE => match body.split_at_checked(BinaryFuse16::DESCRIPTOR_LEN) {
-                Some((descriptor, fingerprints)) => {
-                    BinaryFuse16Ref::from_dma(descriptor, fingerprints).contains(&hash)
-                }
-                None => true,
-            },
-            _ => body
-                .chunks_exact(size_of::<u64>())
-                .any(|known| known == hash.to_le_bytes()),
+        let pairs = hashes.iter().zip(marks);
+        if *kind == FUSE {
+            let (descriptor, fingerprints) = body.split_at(BinaryFuse16::DESCRIPTOR_LEN);
+            let filter = BinaryFuse16Ref::from_dma(descriptor, fingerprints);
+            pairs.for_each(|(hash, mark)| *mark |= filter.contains(hash));
+        } else {
+            let (listed, _) = body.as_chunks();
+            pairs.for_each(|(hash, mark)| *mark |= listed.contains(&hash.to_le_bytes()));
         }
     }
 }

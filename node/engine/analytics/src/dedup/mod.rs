@@ -14,7 +14,7 @@ mod open_hour;
 mod timed_ids;
 
 pub(crate) use erased_ids::ErasedIds;
-pub(crate) use hours::{Dedup, DedupView, StoredDedup};
+pub(crate) use hours::{Dedup, DedupView, IdScope, StoredDedup};
 pub(crate) use id_filter::IdFilter;
 pub(crate) use imported_lines::ImportedLines;
 pub(crate) use timed_ids::TimedIds;

@@ -3,7 +3,7 @@
 use std::{borrow::Cow, sync::OnceLock};
 
 use bytes::Bytes;
-use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
+use ringtail_proto::{Acquisition, AttributeGroup, ClientInfo, Geo, Text};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -13,7 +13,12 @@ use super::{
     stored_values::{StoredDetails, StoredDictionary, StoredValues},
     texts::{ends_of, text_at},
 };
-use crate::{Dimension, ValueId, cell::with_version, visit::details::Details};
+use crate::{
+    Dimension, HitSelection, ValueId,
+    cell::with_version,
+    values::{ChunkedVec, Values},
+    visit::{details::Details, hit_sum::HitKind},
+};
 
 /// The first part of a dictionary. It is followed by a list of [`StoredDetails`], which have the same encoding as
 /// [`Details`], and by the [`RemainderCounts`].
@@ -123,6 +128,52 @@ pub(crate) fn unpack_values(bytes: &[u8]) -> Result<(StoredDictionary, Remainder
         details,
     };
     Ok((dictionary, remainder_counts))
+}
+
+/// Decodes a dictionary for folding the selected hits. Its values keep their ids, and its details keep only what the fold reads.
+pub(crate) fn unpack_for_fold(
+    bytes: &[u8],
+    selection: HitSelection,
+) -> Result<(Values, RemainderCounts), RowError> {
+    let ((packed, details_len), mut rest): ((PackedDictionary<'_>, usize), _) =
+        postcard::take_from_bytes(bytes).map_err(damaged)?;
+    let (mut values, ends) = (Values::default(), ends_of(packed.lens));
+    if !ends
+        .iter()
+        .all(|end| packed.text.is_char_boundary(*end as usize))
+    {
+        return Err(RowError::Truncated);
+    }
+    for id in 0..ends.len() as ValueId {
+        values.texts.push(text_at(packed.text, &ends, id).into());
+    }
+    values.clients = attribute_groups(&packed.clients, &values);
+    values.geos = attribute_groups(&packed.geos, &values);
+    values.acquisitions = attribute_groups(&packed.acquisitions, &values);
+    for _ in 0..details_len {
+        let mut details: Details;
+        (details, rest) = postcard::take_from_bytes(rest).map_err(damaged)?;
+        // A goal makes its visit engaged in every dimension.
+        details.values.retain(|it| {
+            it.kind == HitKind::GOAL || it.kind.has_cells() && selection.include(it.kind)
+        });
+        details.values.shrink_to_fit();
+        values.details.push(details);
+    }
+    Ok((values, postcard::from_bytes(rest).map_err(damaged)?))
+}
+
+fn attribute_groups<T: AttributeGroup<N> + Clone, const N: usize>(
+    rows: &[[u32; N]],
+    values: &Values,
+) -> ChunkedVec<T> {
+    let mut groups = ChunkedVec::default();
+    for row in rows {
+        groups.push(T::from_attributes(
+            row.map(|id| values.text(id).cloned().unwrap_or_default()),
+        ));
+    }
+    groups
 }
 
 /// A dictionary that is read in place from the row's bytes.

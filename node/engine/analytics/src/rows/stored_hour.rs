@@ -18,7 +18,7 @@ use super::{
     hour_layout::HourSection,
     hour_rows::{HourRows, RemainderCounts},
     minute::{Minute, Minutes, StoredMinute},
-    packed_values::{pack_values, unpack_values},
+    packed_values::{pack_values, unpack_for_fold, unpack_values},
     sections::{Sections, pack_sections},
     stored_row::StoredRow,
     stored_values::StoredDictionary,
@@ -27,7 +27,7 @@ use super::{
 };
 use crate::{
     CellTable, Dimension, HitSelection, HourRollup, ROLLUP_VALUES_MAX, fold_dimension, fold_hour,
-    interner::Interner,
+    interner::Interner, values::Values, visit::segment::VisitSegment,
 };
 
 /// The supported versions of an hour's rows. Version 2 adds event lists. Older binaries in a ring read only version 1.
@@ -175,26 +175,65 @@ impl StoredHour {
     }
 
     /// Converts the rows to the form from which cells are folded.
-    pub(crate) fn hour_rows(&self, selection: HitSelection) -> HourRows {
-        let values = self.interner.values();
-        let mut rows = HourRows::new(values.clone(), self.remainder_counts.clone());
-        for row in &self.rows {
+    fn hour_rows(&self, selection: HitSelection) -> HourRows {
+        HourRows::from_stored(
+            &self.rows,
+            self.interner.values(),
+            self.remainder_counts.clone(),
+            selection,
+        )
+    }
+}
+
+impl HourRows {
+    fn from_stored(
+        stored: &[StoredRow],
+        values: &Values,
+        remainder_counts: RemainderCounts,
+        selection: HitSelection,
+    ) -> Self {
+        let mut rows = Self::new(values.clone(), remainder_counts);
+        for row in stored {
             if let Some((sums, facts)) = row.sums_and_facts(values, selection) {
                 rows.push(&sums, &facts, selection);
             }
         }
         rows
     }
-}
 
-impl HourRows {
     /// Reads a stored [`ringtail_proto::SiteRow::Rows`].
     ///
     /// # Errors
     ///
     /// Fails if the row is corrupt or has a newer version.
     pub fn decode(bytes: &[u8]) -> Result<Self, RowError> {
-        Ok(StoredHour::decode(bytes)?.hour_rows(HitSelection::All))
+        Self::decode_selected(bytes, HitSelection::All, |_| true)
+    }
+
+    /// Like [`Self::decode`], for some hits and segments. A fold adds no values, so it does not need the index that [`StoredHour`] builds for them.
+    pub(crate) fn decode_selected(
+        bytes: &[u8],
+        selection: HitSelection,
+        is_included: impl Fn(&VisitSegment) -> bool,
+    ) -> Result<Self, RowError> {
+        if !is_by_column(bytes) {
+            let mut hour = StoredHour::decode(bytes)?;
+            hour.rows.retain(|it| is_included(&it.segment));
+            return Ok(hour.hour_rows(selection));
+        }
+        let sections = Sections::read(&Bytes::copy_from_slice(split_minutes_and_visits(bytes)?.1))?;
+        let (values, remainder_counts) = unpack_for_fold(
+            &sections.unpack(HourSection::Dictionary as usize)?,
+            selection,
+        )?;
+        let mut rows = read_rows(&sections)?;
+        rows.retain(|it| is_included(&it.segment));
+        Ok(Self::from_stored(
+            &rows,
+            &values,
+            remainder_counts,
+            selection,
+        ))
     }
 }
 
@@ -204,7 +243,7 @@ impl HourRows {
 ///
 /// Fails if the row is corrupt or has a newer version.
 pub fn fold_row(row: &[u8], dimension: Dimension, sketch_key: u64) -> Result<CellTable, RowError> {
-    let rows = StoredHour::decode(row)?.hour_rows(HitSelection::Of(dimension));
+    let rows = HourRows::decode_selected(row, HitSelection::Of(dimension), |_| true)?;
     let table = fold_dimension(rows.iter(), &rows, dimension, sketch_key);
     Ok(table.truncate(ROLLUP_VALUES_MAX))
 }

@@ -7,6 +7,7 @@ use ringtail_proto::{
     DropReason, EventFlags, EventRole, LogIndex, RowReader, Text, UnixMillis, Verdict,
     stored::{self, EventBatch, SiteEvents},
 };
+use smallvec::SmallVec;
 
 use super::{
     batch_tables::BatchTables,
@@ -20,7 +21,7 @@ use super::{
     site_state::{LATE_EVENTS_HARD_MAX, SiteState},
     value_caps::ValueLimit,
 };
-use crate::{CopyStatus, RewrittenEvents, Summary, visit::attendance::Attendance};
+use crate::{CopyStatus, RewrittenEvents, Summary, dedup::IdScope, visit::attendance::Attendance};
 
 /// The data that the events of one slice share while they are applied.
 struct SliceState {
@@ -92,6 +93,10 @@ impl SiteState {
             positions: BatchPositions::new(tables, events.events.len()),
             order_updates: Vec::new(),
         };
+        // Imports do not use the index of ids.
+        let live_events = events.events.iter().filter(|_| events.import.is_none());
+        let ids = SmallVec::<[_; 16]>::from_iter(live_events.map(|it| it.id().hash()));
+        let scopes = self.dedup.scopes_of(&ids);
         let mut verdicts = Vec::with_capacity(events.events.len());
         for (position, event) in events.events.iter().enumerate() {
             let verdict = match applied_up_to {
@@ -101,7 +106,10 @@ impl SiteState {
                 {
                     Verdict::Duplicate
                 }
-                mark => self.apply_event(event, tables, mark.is_some(), &mut slice, rows)?,
+                mark => {
+                    let scope = scopes.get(position).copied().unwrap_or(IdScope::AllHours);
+                    self.apply_event(event, scope, tables, mark.is_some(), &mut slice, rows)?
+                }
             };
             verdicts.push(verdict);
         }
@@ -121,6 +129,7 @@ impl SiteState {
     fn apply_event(
         &mut self,
         event: &stored::StoredEvent,
+        scope: IdScope,
         tables: BatchTables<'_>,
         is_import: bool,
         slice: &mut SliceState,
@@ -145,7 +154,7 @@ impl SiteState {
         let own_time_ms = (has_own_time && !is_closed).then_some(event.time_ms);
         // An id that was first used without a key can expire before the marker of its use with one.
         let is_known = !is_import
-            && (self.knows_id(id, own_time_ms, rows)?
+            && (self.knows_id_in(scope, id, own_time_ms, rows)?
                 || flags.has_keyed_id() && self.knows_id(keyed_marker(id), own_time_ms, rows)?);
         let validate = || EventFields::validate(event, id, flags, tables, time_ms);
         if is_known {

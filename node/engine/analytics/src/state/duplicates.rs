@@ -7,7 +7,7 @@ use ringtail_proto::{EventFlags, RowReader};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{error::StateError, event_fields::EventFields, site_state::SiteState};
-use crate::rows::framing::pack_plain;
+use crate::{dedup::IdScope, rows::framing::pack_plain};
 
 /// Returns the marker of an id that came with a key. Rows store markers, so their computation must never change.
 pub(super) fn keyed_marker(id: u64) -> u64 {
@@ -66,7 +66,22 @@ impl SiteState {
         own_time_ms: Option<i64>,
         rows: &dyn RowReader,
     ) -> Result<bool, StateError> {
-        if self.dedup.find(id, self.leader_time, rows)?.is_some() {
+        self.knows_id_in(IdScope::AllHours, id, own_time_ms, rows)
+    }
+
+    /// Like [`Self::knows_id`], for an id whose scope is known.
+    pub(super) fn knows_id_in(
+        &mut self,
+        scope: IdScope,
+        id: u64,
+        own_time_ms: Option<i64>,
+        rows: &dyn RowReader,
+    ) -> Result<bool, StateError> {
+        if self
+            .dedup
+            .find(id, scope, self.leader_time, rows)?
+            .is_some()
+        {
             return Ok(true);
         }
         own_time_ms.map_or(Ok(false), |time_ms| {

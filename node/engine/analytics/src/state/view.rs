@@ -337,10 +337,8 @@ impl SiteView {
         let Some(bytes) = rows.get(row)? else {
             return Ok(HourRows::default());
         };
-        let mut stored =
-            StoredHour::decode(&bytes).map_err(|source| StateError::Row { row, source })?;
-        stored.rows.retain(|row| has_begun(&row.segment));
-        Ok(stored.hour_rows(selection))
+        HourRows::decode_selected(&bytes, selection, has_begun)
+            .map_err(|source| StateError::Row { row, source })
     }
 
     /// Returns the minutes in `from..to` that have events, with their start times.

@@ -67,6 +67,23 @@ fn ids_of_closed_hours_are_found_through_filter_and_rows_until_72_hours_have_pas
 }
 
 #[test]
+fn one_entry_can_mix_new_ids_with_those_of_open_and_closed_hours() {
+    let (mut site, mut mixed) = (TestSite::with_settings(settings(30)), Vec::new());
+    // The filter of a small hour is a list.
+    for (hour, count) in [(0, 100), (1, 3), (2, 40), (6, 20)] {
+        let hit = |number: i64| view(1 + number as u64, MONDAY + hour * HOUR + number, "/");
+        site.apply(&Vec::from_iter((0..count).map(hit)));
+        site.checkpoint();
+        mixed.extend((0..count).flat_map(|it| [hit(it), hit(count + it), hit(count + it)]));
+    }
+    let verdicts = site.apply_at(MONDAY + 6 * HOUR + 100, &mixed);
+    let duplicates = Vec::from_iter(verdicts.iter().map(|it| *it == Verdict::Duplicate));
+    assert_eq!(duplicates, [true, false, true].repeat(163));
+    site.checkpoint();
+    assert_eq!(pageviews(&site), 2 * 163);
+}
+
+#[test]
 fn ids_and_their_rows_expire_once_their_events_would_be_too_late() {
     let mut site = TestSite::with_settings(settings(30));
     site.apply(&[view(1, MONDAY, "/")]);
