@@ -32,7 +32,7 @@ pub fn compare(
         ))
         .arg(concat!(env!("CARGO_TARGET_TMPDIR"), "/duckdb"))
         .arg(&parquet)
-        .arg((TODAY_MS - period_days * DAY_MS).to_string());
+        .args([TODAY_MS - period_days * DAY_MS, TODAY_MS].map(|it| it.to_string()));
     let needs_events = !parquet.exists();
     let mut python = python
         .stdin(Stdio::piped())
@@ -40,7 +40,7 @@ pub fn compare(
         .spawn()
         .unwrap();
     let mut csv = BufWriter::new(python.stdin.take().unwrap());
-    for event in (1..=days)
+    for event in (0..=days)
         .rev()
         .filter(|_| needs_events)
         .flat_map(|ago| shop.day(ago))

@@ -138,7 +138,7 @@ fn main() {
     );
     // An order arrives before each run, so that no run profits from an idle site.
     let mut orders = Shop::new(10_000)
-        .day(0)
+        .day(days + 1)
         .into_iter()
         .filter(|event| event.revenue.is_some())
         .cycle()

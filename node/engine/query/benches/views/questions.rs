@@ -326,10 +326,13 @@ impl Scope {
             ..self.clone()
         };
         // An open dashboard repeats its requests for a period that includes today.
-        let live = Self {
+        let with_today = Self {
             last_ago: 0,
-            filters: vec![json!(["is", "visit:country", ["DE"]])],
             ..self.clone()
+        };
+        let live = Self {
+            filters: vec![json!(["is", "visit:country", ["DE"]])],
+            ..with_today.clone()
         };
         let steps = ["view_item", "add_to_cart", "purchase"]
             .map(|name| json!(["is", "event:name", [name]]));
@@ -339,6 +342,8 @@ impl Scope {
                 &json!({"order_by": [[metric, "desc"]], "include": {"exact": true}, "pagination": {"limit": 10}}),
             )
         };
+        let devices = ["Mobile", "Desktop"].map(|it| json!(["is", "visit:device", [it]]));
+        let segments = json!({"metrics": ["visitors", "orders"], "segments": devices});
         let single = [
             ("changes", self.changes("visitors")),
             (
@@ -347,6 +352,15 @@ impl Scope {
             ),
             ("users", self.report("users events", "")),
             ("new", self.report("visitors events", "visit:visitor_type")),
+            (
+                "new_people",
+                filtered(
+                    self.report("visitors", ""),
+                    "is",
+                    "visit:visitor_type",
+                    "new",
+                ),
+            ),
             ("sources", self.report("orders net_revenue", "visit:source")),
             (
                 "products",
@@ -364,13 +378,17 @@ impl Scope {
             ("attribution", self.request("attribution", &json!({}))),
             ("journeys", self.request("journeys", &json!({}))),
             ("visits", self.request("visits", &json!({}))),
-("experiment", self.request("experiment", &json!({"property": "layout"}))),
-("suggestion", self.request("funnel/suggestion", &json!({}))),
-("segments", self.request("segments", &json!({"metrics": ["visitors", "orders"], "segments": [["is", "visit:device", ["Mobile"]], ["is", "visit:device", ["Desktop"]]]}))),
+            (
+                "experiment",
+                self.request("experiment", &json!({"property": "layout"})),
+            ),
+            ("suggestion", self.request("funnel/suggestion", &json!({}))),
+            ("segments", self.request("segments", &segments)),
         ];
         let mut questions = vec![
             ("panels", self.panels()),
             ("filtered_panels", with_filter.panels()),
+            ("panels_with_today", with_today.panels()),
             ("live_panels", live.panels()),
             ("overview", self.overview()),
             ("filtered_overview", with_filter.overview()),

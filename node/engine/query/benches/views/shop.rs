@@ -13,8 +13,10 @@ use ringtail_proto::{
     EventId, EventItem, Geo, Revenue, Text, UnixMillis, VisitorId,
 };
 
-/// The start of the day after the history, which is 2026-12-31.
+/// The start of the unfinished day, which is 2026-12-31.
 pub const TODAY_MS: i64 = 20_818 * DAY_MS;
+/// The end of the history. The hours of today have no day rollup and are not joined, and the last ones are in memory.
+pub const NOW: UnixMillis = UnixMillis(TODAY_MS + 12 * HOUR_MS + HOUR_MS / 2);
 
 const PRODUCTS: usize = 50_000;
 const EVENTS_PER_VISIT: f64 = 4.3;
@@ -268,6 +270,7 @@ impl Shop {
         let visits = (self.events_per_day as f64 / EVENTS_PER_VISIT) as u64;
         (0..visits).for_each(|number| day.add_visit(number, visits));
         day.add_refunds();
+        day.events.retain(|event| event.time < Some(NOW));
         day.events.sort_by_cached_key(|event| event.time);
         day.events
     }

@@ -5,7 +5,7 @@ use std::{path::Path, sync::Arc};
 use bytes::Bytes;
 use cpu_time::ThreadTime;
 use ringtail_analytics::{
-    DAY_MS, HOUR_MS, ReportingCurrency, SiteHeader, SiteState,
+    DAY_MS, ReportingCurrency, SiteHeader, SiteState,
     block::{JoinLimits, join_days},
     build_link_index, roll_up,
 };
@@ -23,13 +23,11 @@ use ringtail_query::{
 };
 use serde_json::Value;
 
-use crate::shop::{Shop, TODAY_MS, dollars};
+use crate::shop::{NOW, Shop, TODAY_MS, dollars};
 
 /// The part of a node's memory limit that neither sites nor caches can use.
 const FIXED_BYTES: usize = 384 << 20;
 const BATCH_EVENTS: usize = 1_000;
-/// The shop's last day has ended this long ago.
-const NOW: UnixMillis = UnixMillis(TODAY_MS + 12 * HOUR_MS);
 
 #[derive(Debug)]
 struct NoRates;
@@ -105,7 +103,17 @@ impl StoredSite {
                 cpu.elapsed()
             );
         }
-        site.roll_up();
+        let view = site.state.view();
+        site.derive_rows("Rolling up the days", |rows| {
+            roll_up(
+                rows,
+                view.zone(),
+                view.hot_from(),
+                view.settings().sketch_key,
+                2,
+            )
+            .unwrap()
+        });
         let header = SiteHeader::load(&site.rows()).unwrap().unwrap();
         site.derive_rows("Joining the days", |rows| {
             join_days(rows, &header, JoinLimits::default()).unwrap()
@@ -122,7 +130,7 @@ impl StoredSite {
         }
         // An interrupted run continues at its last checkpoint. The events that it repeats are duplicates.
         let since = self.state.view().leader_time();
-        for ago in (1..=days)
+        for ago in (0..=days)
             .rev()
             .filter(|ago| TODAY_MS - (ago - 1) * DAY_MS > since.0)
         {
@@ -140,24 +148,6 @@ impl StoredSite {
         }
         self.configure(NOW);
         self.checkpoint();
-    }
-
-    fn roll_up(&self) {
-        let view = self.state.view();
-        loop {
-            let writes = roll_up(
-                &self.rows(),
-                view.zone(),
-                view.hot_from(),
-                view.settings().sketch_key,
-                2,
-            )
-            .unwrap();
-            if writes.is_empty() {
-                return self.store.persist().unwrap();
-            }
-            self.write(writes);
-        }
     }
 
     /// Runs a background job to its end, and prints its cost.

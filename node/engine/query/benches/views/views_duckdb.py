@@ -1,6 +1,6 @@
 """Runs some questions of the `views` benchmark in DuckDB on two threads, and prints their times and numbers as JSON.
 
-views_duckdb.py ENVIRONMENT PARQUET FIRST_MS
+views_duckdb.py ENVIRONMENT PARQUET FIRST_MS END_MS
 
 If the Parquet file does not exist, it is written from the CSV on standard input.
 """
@@ -25,7 +25,10 @@ QUERIES = {
     "phones": "select count(distinct visitor) from period where device = 'Mobile'",
     "users": f"{PEOPLE} select count(distinct person) from of_people",
     # This counts devices instead of people, so its number is not compared.
-    "new": "select count(*) from (select min(time) as first from events group by visitor) where first >= getvariable('first_ms')",
+    "new": "select count(*) from (select min(time) as first from events group by visitor) where first >= getvariable('first_ms') and first < getvariable('end_ms')",
+    "new_people": """with links as (select visitor, hash(min(user_id)) as person from events where user_id is not null group by 1)
+        select count(*) from (select min(time) as first from events left join links using (visitor) group by coalesce(person, visitor))
+        where first >= getvariable('first_ms') and first < getvariable('end_ms')""",
     "products": """select sum(split_part(item, '=', 2)::int) from (select unnest(split(items, '|')) as item from period where items is not null)
         group by split_part(item, '=', 1) order by 1 desc limit 10""",
     "pages": "select count(distinct visitor) from period group by page order by 1 desc limit 10",
@@ -41,15 +44,16 @@ QUERIES = {
 }
 
 
-def main(parquet: str, first_ms: int) -> None:
+def main(parquet: str, first_ms: int, end_ms: int) -> None:
     connection = duckdb.connect(config={"threads": 2})
     if not os.path.exists(parquet):
         rows = f"select * from read_csv('/dev/stdin', columns={COLUMNS}, auto_detect=false)"
         connection.execute(f"copy ({rows}) to '{parquet}.new' (format parquet, compression zstd)")
         os.rename(f"{parquet}.new", parquet)
     connection.execute(f"set variable first_ms = {first_ms}")
+    connection.execute(f"set variable end_ms = {end_ms}")
     connection.execute(f"create view events as select * from '{parquet}'")
-    connection.execute(f"create view period as select * from events where time >= {first_ms}")
+    connection.execute(f"create view period as select * from events where time >= {first_ms} and time < {end_ms}")
     found = {}
     for name, query in QUERIES.items():
         cpu, wall = time.process_time(), time.monotonic()
@@ -60,4 +64,4 @@ def main(parquet: str, first_ms: int) -> None:
     print(json.dumps(found))
 
 
-main(sys.argv[2], int(sys.argv[3]))
+main(sys.argv[2], int(sys.argv[3]), int(sys.argv[4]))
