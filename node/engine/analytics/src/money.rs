@@ -17,10 +17,20 @@ pub struct Money {
 impl Money {
     /// Formats the amount as the shortest decimal string, such as `19.9`.
     pub fn amount(self) -> String {
-        let sign = if self.amount_micros < 0 { "-" } else { "" };
+        // A filter on revenue calls this for every order, and padded formatting would take most of its time.
         let micros = self.amount_micros.unsigned_abs();
-        let text = format!("{sign}{}.{:06}", micros / 1_000_000, micros % 1_000_000);
-        text.trim_end_matches('0').trim_end_matches('.').to_owned()
+        let (mut text, mut fraction) = ((micros / 1_000_000).to_string(), micros % 1_000_000);
+        if self.amount_micros < 0 {
+            text.insert(0, '-');
+        }
+        if fraction > 0 {
+            text.push('.');
+        }
+        while fraction > 0 {
+            text.push(char::from(b'0' + (fraction / 100_000) as u8));
+            fraction = fraction % 100_000 * 10;
+        }
+        text
     }
 
     /// Returns the key by which sums are identified and sorted.
@@ -137,6 +147,30 @@ mod tests {
         };
         check(0, b"EUR\x05");
         check(2, b"eur\x05\x02");
+    }
+
+    #[test]
+    fn an_amount_has_no_trailing_zeros_in_its_fraction() {
+        let currency = CurrencyCode::parse(b"USD").unwrap();
+        let amounts = [0, 1, -50_000, 19_900_000, 100_000_000, i64::MIN].map(|amount_micros| {
+            Money {
+                currency,
+                amount_micros,
+                events: 1,
+            }
+            .amount()
+        });
+        assert_eq!(
+            amounts,
+            [
+                "0",
+                "0.000001",
+                "-0.05",
+                "19.9",
+                "100",
+                "-9223372036854.775808"
+            ]
+        );
     }
 
     #[test]

@@ -173,32 +173,10 @@ impl SpanResult {
                 };
             }
         };
-        let mut from_visits = None;
-        if grain == Grain::Hours && plan.metrics.iter().any(|metric| metric.is_visitor_metric()) {
-            let (start, end) = (span.range.start, span.range.end);
-            let stored = cells
-                .stored_total(start, end)
-                .ok()
-                .filter(|_| plan.interval.is_none());
-            let visitors = stored.map_or(0, |(total, _)| total.visitors.estimate());
-            if plan.include.exact && visitors > EXACT_TABLE_VISITORS_MAX {
-                from_visits = Some(Ok(scan()?));
-            } else if visitors > Precision::Total.exact_hashes_max() as u64
-                && events()? <= visits.exact_events_max
-            {
-                // The total is an estimate, so the sums probably are too, and a scan would replace them.
-                from_visits = Some(scan());
-            } else if let hot = cells.hot_events(start, end)?
-                && hot > HOT_EVENTS_FOLDED_MAX
-            {
-                // Hot hours have no rollups. If they make up much of the range, folding sums costs more than scanning visits,
-                // and the scan may show that the sums would only give an estimate.
-                let events = events()?;
-                if !may_estimate(events) && events / FOLD_COST <= hot {
-                    from_visits = Some(scan());
-                }
-            }
-        }
+        let from_visits = match grain {
+            Grain::Hours => Self::scan_before_sums(plan, span, cells, visits)?,
+            _ => None,
+        };
         let from_visits = match from_visits {
             Some(Ok(ScanOutcome::Counted(result))) if result.exceeds_exact_sums => {
                 return Ok(result);
@@ -218,6 +196,44 @@ impl SpanResult {
             ScanOutcome::Counted(result) => Ok(result),
             ScanOutcome::Unavailable(_) => Ok(Arc::new(from_sums)),
         }
+    }
+
+    /// Scans a span if a scan would probably replace its sums anyway. The inner error can be ignored if the sums suffice.
+    fn scan_before_sums(
+        plan: &QueryPlan,
+        span: &Span,
+        cells: &CellReader<'_>,
+        visits: &VisitCounter<'_>,
+    ) -> Result<Option<Result<ScanOutcome, QueryError>>, QueryError> {
+        if !plan.metrics.iter().any(|metric| metric.is_visitor_metric()) {
+            return Ok(None);
+        }
+        let (start, end) = (span.range.start, span.range.end);
+        let scan = || visits.count(plan, span, cells);
+        let visitors = match plan.interval {
+            None => cells
+                .stored_total(start, end)
+                .map_or(0, |(total, _)| total.visitors.estimate()),
+            Some(_) => 0,
+        };
+        if plan.include.exact && visitors > EXACT_TABLE_VISITORS_MAX {
+            return Ok(Some(Ok(scan()?)));
+        }
+        // If the total is an estimate, the other sums probably are too.
+        if visitors > Precision::Total.exact_hashes_max() as u64
+            && cells.events(start, end)? <= visits.exact_events_max
+        {
+            return Ok(Some(scan()));
+        }
+        // Hot hours have no rollups. If they make up much of the range, folding sums costs more than scanning visits,
+        // and the scan may show that the sums would only give an estimate.
+        let hot = cells.hot_events(start, end)?;
+        if hot <= HOT_EVENTS_FOLDED_MAX {
+            return Ok(None);
+        }
+        let events = cells.events(start, end)?;
+        let must_be_exact = plan.include.exact || events <= visits.exact_events_max;
+        Ok((must_be_exact && events / FOLD_COST <= hot).then(scan))
     }
 
     /// Returns whether a row is of a goal that no longer exists. Only sums have such rows.

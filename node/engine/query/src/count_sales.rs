@@ -12,25 +12,25 @@ use std::{
 use hashbrown::HashMap;
 use ringtail_analytics::{HOUR_MS, Sale, Zone};
 use ringtail_proto::{HourStart, UnixMillis};
-use ringtail_scan::{Field, OrderGroups};
+use ringtail_scan::{Field, OrderGroups, SaleItems};
 
 use crate::{
     count::{CountedRow, SpanResult},
     count_visits::{ScanOutcome, VisitCounter},
-    engine::Attempt,
     error::QueryError,
     groups::GroupVisitors,
     metric::Denominators,
     metric_value::MetricValue,
     plan::{QueryPlan, Span},
-    sales_metric::includes_refunds,
+    sales_metric::{includes_refunds, sums_items},
     sales_rows::SalesRows,
 };
 
 /// Hours are read together if at most this much time lies between them.
 const GAP_MS_MAX: i64 = 6 * HOUR_MS;
-/// The cost of reading one sale, relative to one filter test of a scan.
-const SALE_COST: usize = 200;
+/// The cost of summing one decoded sale, and that of also reading its items, relative to one filter test of a scan.
+const SALE_COST: usize = 16;
+const SALE_BY_ITEM_COST: usize = 200;
 const SALES_PER_POLL: usize = 64;
 
 /// The sales of one span of a plan.
@@ -99,10 +99,6 @@ impl SalesCounter<'_> {
     fn count(&self) -> Result<SpanResult, QueryError> {
         let (plan, visits) = (self.plan, self.visits);
         visits.enter_lane(None)?;
-        if visits.attempt == Attempt::Fast {
-            // This pass only checks the limit of the fast lane, so that no sums are discarded when the query restarts.
-            self.for_each_sale(&mut |_, _| Ok(()))?;
-        }
         let mut result = SpanResult::empty(plan, Denominators::default(), GroupVisitors::default());
 
         let currency = visits.site.currency.as_ref().map(|currency| currency.code);
@@ -198,12 +194,18 @@ impl SalesCounter<'_> {
             .metrics
             .iter()
             .any(|metric| includes_refunds(*metric));
-        let mut budget = visits.lane.limits.tests_max;
+        let reads_items = self.plan.values.iter().any(|it| it.field.is_item_field())
+            || self.plan.filters.tests_field(&Field::is_item_field)
+            || self.plan.metrics.iter().any(|it| sums_items(*it));
+        let (items, cost) = if reads_items {
+            (SaleItems::Needed, SALE_BY_ITEM_COST)
+        } else {
+            (SaleItems::Optional, SALE_COST)
+        };
+        let mut sales_left = visits.lane.limits.tests_max / cost;
         let mut visit = |sale: &Sale| {
-            budget = budget
-                .checked_sub(SALE_COST)
-                .ok_or(QueryError::TooManyEvents)?;
-            if (budget / SALE_COST).is_multiple_of(SALES_PER_POLL) && visits.poll() {
+            sales_left = sales_left.checked_sub(1).ok_or(QueryError::TooManyEvents)?;
+            if sales_left.is_multiple_of(SALES_PER_POLL) && visits.poll() {
                 return Err(QueryError::TimedOut);
             }
             let bucket = buckets.partition_point(|bucket| bucket.end <= sale.time);
@@ -217,7 +219,7 @@ impl SalesCounter<'_> {
         let (range, mut outcome) = (self.span.range.start..self.span.range.end, Ok(()));
         visits
             .scan_source()
-            .for_each_sale(range, &mut |sale| {
+            .for_each_sale(range, items, &mut |sale| {
                 outcome = visit(sale);
                 match outcome {
                     Ok(()) => ControlFlow::Continue(()),

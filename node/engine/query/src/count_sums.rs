@@ -99,7 +99,9 @@ impl SpanResult {
             let is_expired = bucket.start < expired_before;
             let is_estimated = (is_expired || rows.values().any(|cell| !cell.visitors.is_exact()))
                 && plan.metrics.iter().any(|metric| metric.is_visitor_metric());
-            let total = is_estimated
+            let needs_total = is_estimated
+                && (is_expired || summed.1 < bucket.end || counter.may_exceed_total(&rows, summed));
+            let total = needs_total
                 .then(|| counter.total(bucket.start, bucket.end))
                 .transpose()?;
             let visitors_max =
@@ -378,6 +380,23 @@ impl SumCounter<'_> {
             .into_iter()
             .map(|(value, cell)| (value, recent_to_cell(&cell)));
         BucketValues::Listed(cells.collect(), recent_to_cell(&remainder))
+    }
+
+    /// Returns whether the estimated visitors of a row may exceed those of the whole site. It reads only stored totals, because
+    /// folding the hours in memory would take as long again as the rows did.
+    fn may_exceed_total(&self, rows: &RowCells, (start, end): Times) -> bool {
+        if self.plan.cell_dimension().is_none() {
+            return false;
+        }
+        let stored = (self.grain == Grain::Hours)
+            .then(|| self.cells.stored_total(start, end).ok())
+            .flatten();
+        let stored = stored.map_or(0, |(total, _)| {
+            VisitorCount::from_cell(&total, None, spans_a_day(start, end)).count
+        });
+        // The margin is many times the error of the total.
+        rows.values()
+            .any(|cell| cell.visitors.estimate() > stored - stored / 8)
     }
 
     /// Returns the site total over `start..end`.

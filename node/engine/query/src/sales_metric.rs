@@ -118,6 +118,11 @@ impl SalesSums {
     }
 }
 
+/// Returns true if a metric is a sum over the items of orders.
+pub(crate) const fn sums_items(metric: Metric) -> bool {
+    matches!(metric, Metric::ItemQuantity | Metric::ItemRevenue)
+}
+
 /// Returns true if a metric depends on refunds.
 pub(crate) const fn includes_refunds(metric: Metric) -> bool {
     matches!(metric, Metric::Refunds | Metric::NetRevenue)

@@ -6,12 +6,15 @@ use hashbrown::{DefaultHashBuilder, HashTable};
 use ringtail_analytics::{LinkReach, Sale, SalesTotal};
 use ringtail_api_model::Metric;
 use ringtail_proto::{EventItem, Reservation, Text};
-use ringtail_scan::{Field, Filter, Identity, People};
+use ringtail_scan::{Field, Filter, Identity, People, ScanSource};
 use smallvec::SmallVec;
 
 use crate::{
-    QueryError, count::RowValue, count_visits::VisitCounter, plan::QueryPlan,
-    sales_metric::SalesSums,
+    QueryError,
+    count::RowValue,
+    count_visits::VisitCounter,
+    plan::QueryPlan,
+    sales_metric::{SalesSums, sums_items},
 };
 
 /// The approximate memory of a row, and of one of its buyers.
@@ -26,6 +29,8 @@ type RowKey = (usize, Vec<RowValue>);
 /// The sums of the rows that have sales.
 pub(crate) struct SalesRows<'a> {
     visits: &'a VisitCounter<'a>,
+    /// All lookups of buyers share this source, so that they have one limit.
+    source: ScanSource<'a>,
     plan: &'a QueryPlan,
     /// The conditions on single items, if the rows depend on items.
     item_filter: Option<Filter>,
@@ -55,12 +60,10 @@ impl<'a> SalesRows<'a> {
         let is_by_item = plan.values.iter().any(|value| value.field.is_item_field());
         Ok(Self {
             visits,
+            source: visits.scan_source(),
             plan,
             item_filter: Some(item_filter).filter(|it| is_by_item || !it.is_everything()),
-            sums_items: plan
-                .metrics
-                .iter()
-                .any(|it| matches!(it, Metric::ItemQuantity | Metric::ItemRevenue)),
+            sums_items: plan.metrics.iter().any(|it| sums_items(*it)),
             has_cycles: plan.values.iter().any(|value| value.cycle.is_some()),
             buyers: Vec::new(),
             people: plan
@@ -179,7 +182,7 @@ impl<'a> SalesRows<'a> {
         let ids = self.buyers.iter().map(|(_, it)| it.id());
         let links = people
             .links
-            .of(&self.visits.scan_source(), ids, LinkReach::Users)
+            .of(&self.source, ids, LinkReach::Users)
             .map_err(|error| self.visits.scan_error(error))?;
         for (position, buyer) in self.buyers.drain(..) {
             let (_, sums) = self.rows.get_mut(position).expect("rows are never removed");

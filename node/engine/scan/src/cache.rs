@@ -2,7 +2,15 @@
 //!
 //! Every key includes the version of its data, so entries are never stale and need no invalidation.
 
-use std::{any::Any, cell::Cell, ops::Range, sync::Arc, time::Duration};
+use std::{
+    any::Any,
+    ops::Range,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use quick_cache::{
     DefaultHashBuilder, OptionsBuilder, Weighter,
@@ -14,7 +22,7 @@ use ringtail_analytics::{
 };
 use ringtail_proto::{LogIndex, MemoryBudget, SiteGeneration, SiteId, SiteRow};
 
-use crate::ScanError;
+use crate::{SaleItems, ScanError};
 
 /// Enough for a month of hours for several sites.
 const ENTRIES_EXPECTED: usize = 10_000;
@@ -32,17 +40,23 @@ pub struct ScanCache {
     derived: Arc<DerivedValues>,
 }
 
-/// The derived data. A query displaces that of single days first, because the rest takes far longer to compute again.
+/// The derived data. The budget limits its size, and a query displaces the values that have been unused for the longest time.
 struct DerivedValues {
-    of_days: DerivedCache,
-    of_history: DerivedCache,
+    entries: WeightedCache<(SiteGeneration, DerivedKey), DerivedEntry>,
+    /// The number of uses of all entries, which serves as a clock.
+    uses: AtomicU64,
+}
+
+struct DerivedEntry {
+    value: Arc<dyn Any + Send + Sync>,
+    last_use: AtomicU64,
 }
 
 /// Identifies derived data of one site. Ranges are those of stored hours.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum DerivedKey {
-    /// The start of a UTC day, and the version of its sales.
-    Sales(i64, LogIndex),
+    /// The start of a UTC day, the version of its sales, and whether they have their items.
+    Sales(i64, LogIndex, SaleItems),
     /// The end of the finished days of a scan, their version, and the key of the scan.
     FinishedDays(i64, RangeVersion, u128),
     /// A part of a day, its version, and the key of a query.
@@ -75,8 +89,6 @@ pub(crate) trait Derived: Any + Send + Sync {
 /// A cache whose values are paired with their sizes.
 type WeightedCache<K, V> = Cache<K, (Arc<V>, usize), StatedSize>;
 
-type DerivedCache = WeightedCache<(SiteGeneration, DerivedKey), dyn Any + Send + Sync>;
-
 #[derive(Clone)]
 struct StatedSize;
 
@@ -87,7 +99,7 @@ impl<K, V> Weighter<K, (V, usize)> for StatedSize {
 }
 
 /// Creates a cache with one shard, because an entry must fit into a shard.
-fn weighted_cache<K: Eq + std::hash::Hash, V: ?Sized>(bytes_max: usize) -> WeightedCache<K, V> {
+fn weighted_cache<K: Eq + std::hash::Hash, V>(bytes_max: usize) -> WeightedCache<K, V> {
     let options = OptionsBuilder::new()
         .estimated_items_capacity(ENTRIES_EXPECTED)
         .weight_capacity(bytes_max as u64)
@@ -102,38 +114,60 @@ fn weighted_cache<K: Eq + std::hash::Hash, V: ?Sized>(bytes_max: usize) -> Weigh
     )
 }
 
-impl DerivedValues {
-    const fn of(&self, key: &DerivedKey) -> &DerivedCache {
-        match key {
-            DerivedKey::Sales(..)
-            | DerivedKey::FinishedDays(..)
-            | DerivedKey::OrderGroups(..)
-            | DerivedKey::Selection(..)
-            | DerivedKey::Excerpt(..) => &self.of_days,
-            DerivedKey::VisitIndex(..)
-            | DerivedKey::VisitNumbers(..)
-            | DerivedKey::AllLinks(_)
-            | DerivedKey::LookupCount(_) => &self.of_history,
+impl DerivedKey {
+    /// Returns how long the value stays without a use, relative to others. Values that take long to compute for their size stay longer.
+    const fn relative_lifetime(&self) -> u64 {
+        match self {
+            Self::Sales(..) | Self::Selection(..) | Self::Excerpt(..) => 1,
+            Self::FinishedDays(..)
+            | Self::OrderGroups(..)
+            | Self::VisitIndex(..)
+            | Self::VisitNumbers(..)
+            | Self::AllLinks(_)
+            | Self::LookupCount(_) => 16,
         }
     }
+}
 
-    /// Drops values until their total size reaches `bytes`. It keeps those that a query still uses, because dropping them would
+impl DerivedValues {
+    /// Records a use of an entry, and returns its value.
+    fn use_entry<T: Derived>(&self, entry: &DerivedEntry) -> Arc<T> {
+        entry
+            .last_use
+            .store(self.uses.fetch_add(1, Relaxed), Relaxed);
+        Arc::clone(&entry.value)
+            .downcast()
+            .expect("each kind of key has one type of value")
+    }
+
+    /// Drops the oldest values until their total size reaches `bytes`. It keeps those that a query still uses, because dropping them would
     /// free nothing. Returns true if it dropped any.
     fn drop_unused(&self, bytes: usize) -> bool {
-        let bytes_left = Cell::new(bytes);
-        for cache in [&self.of_days, &self.of_history]
-            .into_iter()
-            .take_while(|_| bytes_left.get() > 0)
-        {
-            cache.retain(|_, (value, bytes)| {
-                let is_kept = bytes_left.get() == 0 || Arc::strong_count(value) > 1;
-                if !is_kept {
-                    bytes_left.set(bytes_left.get().saturating_sub(*bytes));
-                }
-                is_kept
-            });
+        if bytes == 0 {
+            return false;
         }
-        bytes_left.get() < bytes
+        let now = self.uses.load(Relaxed);
+        let age = |key: &DerivedKey, entry: &DerivedEntry| {
+            let uses = now.saturating_sub(entry.last_use.load(Relaxed));
+            (Arc::strong_count(&entry.value) == 1).then(|| (uses / key.relative_lifetime(), uses))
+        };
+        let mut unused = Vec::from_iter(
+            self.entries
+                .iter()
+                .filter_map(|((_, key), (entry, bytes))| Some((age(&key, &entry)?, bytes))),
+        );
+        unused.sort_unstable();
+        let (mut freed, mut age_min) = (0, None);
+        while freed < bytes
+            && let Some((age, bytes)) = unused.pop()
+        {
+            (freed, age_min) = (freed + bytes, Some(age));
+        }
+        if let Some(age_min) = age_min {
+            self.entries
+                .retain(|(_, key), (entry, _)| age(key, entry).is_none_or(|it| it < age_min));
+        }
+        freed > 0
     }
 }
 
@@ -147,8 +181,8 @@ impl ScanCache {
     #[must_use]
     pub fn new(blocks_bytes_max: usize, query_bytes_max: usize) -> Self {
         let derived = Arc::new(DerivedValues {
-            of_days: weighted_cache(query_bytes_max / 3 * 2),
-            of_history: weighted_cache(query_bytes_max / 3 * 2),
+            entries: weighted_cache(query_bytes_max),
+            uses: AtomicU64::new(0),
         });
         let (memory, cached) = (MemoryBudget::new(query_bytes_max), Arc::downgrade(&derived));
         let budget = Arc::downgrade(&memory);
@@ -174,7 +208,7 @@ impl ScanCache {
 
     /// Returns a value if the cache has it.
     pub(crate) fn get<T: Derived>(&self, key: &(SiteGeneration, DerivedKey)) -> Option<Arc<T>> {
-        self.derived.of(&key.1).get(key)?.0.downcast().ok()
+        Some(self.derived.use_entry(&self.derived.entries.get(key)?.0))
     }
 
     /// Drops the derived data that no query uses, and returns the memory that remains in use.
@@ -216,19 +250,19 @@ impl ScanCache {
         loop {
             match self
                 .derived
-                .of(&key.1)
+                .entries
                 .get_value_or_guard(key, Some(POLL_INTERVAL))
             {
-                GuardResult::Value((value, _)) => {
-                    return Ok(value
-                        .downcast()
-                        .expect("each kind of key has one type of value"));
-                }
+                GuardResult::Value((entry, _)) => return Ok(self.derived.use_entry(&entry)),
                 GuardResult::Timeout => keep_waiting()?,
                 GuardResult::Guard(guard) => {
-                    let value = Arc::new(compute()?);
+                    let entry = Arc::new(DerivedEntry {
+                        value: Arc::new(compute()?),
+                        last_use: AtomicU64::new(0),
+                    });
+                    let value: Arc<T> = self.derived.use_entry(&entry);
                     // If the cache does not retain the value, it is computed again later.
-                    _ = guard.insert((Arc::clone(&value) as _, value.reserved_bytes()));
+                    _ = guard.insert((entry, value.reserved_bytes()));
                     return Ok(value);
                 }
             }
@@ -249,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_query_displaces_the_data_of_days_first_and_only_as_much_as_it_needs() {
+    fn a_query_displaces_cheap_and_old_values_first_and_only_as_much_as_it_needs() {
         let cache = ScanCache::new(0, 800_000);
         let reserve = |bytes| {
             let memory = cache.memory.reservation();
@@ -260,22 +294,31 @@ mod tests {
             site: SiteId(1),
             generation: Generation(0),
         };
-        for day in 0..20 {
-            for key in [
-                DerivedKey::AllLinks(LinksVersion::At(LogIndex(day))),
-                DerivedKey::Sales(0, LogIndex(day)),
-            ] {
-                cache
-                    .derived(&(site, key), || Ok(()), || reserve(10_000))
-                    .unwrap();
-            }
+        let links = |day| (site, DerivedKey::AllLinks(LinksVersion::At(LogIndex(day))));
+        let sales = |day| (site, DerivedKey::Sales(0, LogIndex(day), SaleItems::Needed));
+        let get = |key| cache.derived(&key, || Ok(()), || reserve(10_000)).unwrap();
+        let cached = |key: &dyn Fn(u64) -> (SiteGeneration, DerivedKey)| {
+            Vec::from_iter((0..20).filter(|day| cache.derived.entries.contains_key(&key(*day))))
+        };
+        let _in_use = get(sales(0));
+        for key in (0..20).map(links).chain((1..20).chain([3]).map(sales)) {
+            get(key);
         }
-        let cached = || [cache.derived.of_history.len(), cache.derived.of_days.len()];
         let query = reserve(400_000).unwrap();
-        assert_eq!(cached(), [20, 20]);
+        assert_eq!((cached(&links).len(), cached(&sales).len()), (20, 20));
         query.grow(50_000).unwrap();
-        assert_eq!(cached(), [20, 5]);
-        query.grow(150_000).unwrap();
-        assert_eq!(cached(), [10, 0]);
+        assert_eq!(
+            (cached(&links).len(), cached(&sales)),
+            (20, vec![0, 3, 17, 18, 19])
+        );
+        // Links that nothing reads any more yield to the sales that are in demand.
+        for _ in 0..100 {
+            get(sales(3));
+        }
+        query.grow(200_000).unwrap();
+        assert_eq!(
+            (cached(&links), cached(&sales)),
+            (vec![17, 18, 19], vec![0, 3])
+        );
     }
 }

@@ -132,6 +132,24 @@ impl<'a> FilterEvaluator<'a> {
         self.has_done_cache.fill(None);
     }
 
+    /// Like [`Self::matching`], for a filter that needs no visit, or only the value of one attribute group.
+    pub(crate) fn matching_without_visit(
+        &mut self,
+        events: EventSet,
+        attribute: ValueRef,
+        blocks: &[Arc<VisitBlock>],
+        goals: &mut GoalMatcher,
+    ) -> EventSet {
+        let mut context = FilterContext {
+            blocks,
+            visit: &VisitRef::with_attribute(attribute),
+            segments: &[],
+            page: None,
+            goals,
+        };
+        self.matching(events, &mut context)
+    }
+
     /// Returns the events of a visit that match.
     #[inline]
     pub(crate) fn matching(

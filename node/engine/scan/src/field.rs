@@ -1,8 +1,8 @@
 //! The fields that filters test and reports group by.
 
 use ringtail_analytics::{
-    Dimension, ItemField, ValueId,
-    block::{BlockSegment, Description, EventColumn},
+    Dimension, ItemField,
+    block::{Attribute, Description, EventColumn},
 };
 use ringtail_proto::Text;
 
@@ -50,25 +50,6 @@ pub enum HistoryField {
     FirstSource,
 }
 
-/// An attribute group that a visit takes from the first event that knows it. Each is one dictionary entry with several fields.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Attribute {
-    Client,
-    Geo,
-    Acquisition,
-}
-
-impl Attribute {
-    /// Returns the id of this attribute group in a segment.
-    pub(crate) const fn of(self, segment: &BlockSegment) -> ValueId {
-        match self {
-            Self::Client => segment.client,
-            Self::Geo => segment.geo,
-            Self::Acquisition => segment.acquisition,
-        }
-    }
-}
-
 impl Field {
     /// Returns the visit attribute group that contains this field.
     pub(crate) const fn attribute(&self) -> Option<Attribute> {
@@ -107,6 +88,11 @@ impl Field {
     #[must_use]
     pub const fn is_attribute(&self) -> bool {
         self.attribute().is_some()
+    }
+
+    /// Returns whether each segment has a value that does not depend on its events.
+    pub(crate) const fn is_segment_field(&self) -> bool {
+        self.is_attribute() || self.is_history_field()
     }
 
     /// Returns whether each event has its own value.

@@ -2,7 +2,10 @@
 
 use std::{fmt, sync::Arc};
 
-use ringtail_analytics::{Goal, ItemField, block::item_field};
+use ringtail_analytics::{
+    Goal, ItemField,
+    block::{Attribute, item_field},
+};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::field::Field;
@@ -101,6 +104,16 @@ impl Filter {
         self.conjuncts(&mut children);
         let (items, rest) = children.into_iter().partition(Self::tests_only_items);
         (Self::All(items), Self::All(rest))
+    }
+
+    /// Returns the conditions that all events must meet and that test only the fields of one attribute group.
+    pub(crate) fn conditions_on(&self, attribute: Attribute) -> Self {
+        let mut children = Vec::new();
+        self.conjuncts(&mut children);
+        children.retain(|it| {
+            !it.needs_events() && !it.uses_field(|field| field.attribute() != Some(attribute))
+        });
+        Self::All(children)
     }
 
     fn tests_only_items(&self) -> bool {

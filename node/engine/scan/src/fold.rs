@@ -1,7 +1,9 @@
 //! Aggregation of visits into metrics, with filters and grouped by several fields. The metrics are defined in
 //! `ops/docs/definitions.md`.
 
+mod batch;
 mod by_column;
+mod by_visit;
 mod engagement;
 mod prefilter;
 mod visit_metrics;
@@ -97,6 +99,8 @@ pub(crate) struct ScanFold<'a> {
     converter: Option<&'a RevenueConverter>,
     visit_metrics: Option<VisitMetricOptions>,
     engagement: Option<EngagementScratch>,
+    /// Whether the prefilter decides the visit-level conditions, and each event alone decides the others.
+    has_simple_filter: bool,
     /// Whether there is no filter.
     counts_all: bool,
     /// Whether the query needs individual events rather than only sums.
@@ -151,6 +155,8 @@ impl<'a> ScanFold<'a> {
             engagement: query
                 .has_measure(Measure::Engagement)
                 .then(EngagementScratch::default),
+            has_simple_filter: event_filter.tests_only_events()
+                && !visit_filter.uses_field(|it| !it.is_segment_field()),
             counts_all: !query.filter.uses_field(|_| true),
             needs_events,
             counts_segments: shares_groups && !measures.iter().any(|it| query.has_measure(*it)),
@@ -177,7 +183,7 @@ impl<'a> ScanFold<'a> {
             *is_split = Some(self.query.splits_an_hour(&segment.block.span()));
             if self.counts_all
                 && has_hour_in(segment.block, &self.visits.range)
-                && !self.can_count_by_column(segment.block_index, segment.block)
+                && self.batch_method(segment.block).is_none()
             {
                 self.tallies
                     .groups

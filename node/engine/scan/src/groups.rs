@@ -5,19 +5,23 @@ use std::sync::Arc;
 use hashbrown::HashMap;
 use ringtail_analytics::{
     NO_VALUE,
-    block::{Details, EventColumn, HitKind, PackedColumn, TextTable, VisitBlock, item_field},
+    block::{
+        Attribute, Details, EventColumn, HitKind, PackedColumn, TextTable, VisitBlock, item_field,
+    },
 };
 use ringtail_proto::Text;
 use smallvec::SmallVec;
 
 use crate::{
     event_set::{EventSet, MatchBitmaps},
-    field::{Attribute, Field},
+    field::Field,
     field_values::FieldValues,
     filter::Filter,
     goals::GoalMatcher,
     refs::{EventRef, ValueRef, VisitRef},
+    site_visits::SiteVisits,
     value_cache::ValueCache,
+    whole_visits::SegmentRef,
 };
 
 /// The group ids of an event. When grouping by goal, an event has one per goal that it meets, possibly none.
@@ -126,6 +130,18 @@ impl Groups {
         let field_values = self.fields.first_mut();
         field_values.map_or(0, |field_values| {
             field_values.number_for_stored(block, value, blocks)
+        })
+    }
+
+    /// Returns the group of a visit of one segment. There must be no field, or one [segment field](Field::is_segment_field).
+    #[inline(always)]
+    pub(crate) fn for_segment(&mut self, visit: &SegmentRef<'_>, window: &SiteVisits) -> u32 {
+        self.fields.first_mut().map_or(0, |field_values| {
+            let value = self.attribute.map_or_else(
+                || window.history(visit),
+                |it| visit.value_at(it.of(visit.segment)),
+            );
+            field_values.number(value, &window.blocks)
         })
     }
 

@@ -27,6 +27,8 @@ pub(crate) struct History {
     /// See [`UserLinks::changed_visitors`].
     changed: IdSet<u64>,
     summarized: IdMap<u64, Vec<SummarizedVisits>>,
+    /// The time of the last summarized event.
+    summarized_until_ms: i64,
     _memory: Reservation,
 }
 
@@ -91,20 +93,26 @@ impl History {
             changed: all.map(|it| it.changed_visitors()).unwrap_or_default(),
             links_version: all.map(|it| it.base_version()),
             index,
+            summarized_until_ms: summarized
+                .values()
+                .flatten()
+                .map(|it| it.period.1)
+                .fold(i64::MIN, i64::max),
             summarized,
             _memory: memory,
         })
     }
 
-    /// Replaces the contents of `runs` with the first visit of each run of a person's visitors, in order.
+    /// Replaces the contents of `runs` with the first visit of each run of a person's visitors, in order. It omits the runs that begin after `until_ms`.
     fn find_runs<'a>(
         &'a self,
         links: &UserLinks,
         user: Option<u64>,
         visitors: &[u64],
+        until_ms: i64,
         runs: &mut Vec<IndexedVisit<'a>>,
     ) {
-        self.index.find_visits(visitors, runs);
+        self.index.find_visits(visitors, until_ms, runs);
         if user.is_some() && visitors.iter().any(|it| links.is_shared(*it)) {
             runs.retain(|(it, _)| links.user_at(it.owner, it.run()) == user);
         }

@@ -60,6 +60,7 @@ pub use order_groups::OrderGroups;
 pub use people::People;
 pub use query::{Measure, ScanError, ScanQuery, ScanResult, ScanRow};
 pub use revenue_converter::RevenueConverter;
+pub use sales::SaleItems;
 pub use source::{RunOnThreads, ScanLimits, ScanSource};
 pub use user_links::{Identity, LinkSource, LookupCount, SiteLinks, UserLinks};
 pub use walk::{PassGroup, PassMember, Scan};

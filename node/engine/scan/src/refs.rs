@@ -6,17 +6,12 @@ use std::{borrow::Cow, sync::Arc};
 use ringtail_analytics::{
     Dimension, Money, NO_VALUE, REMAINDER, ValueId,
     block::{
-        BlockValues, Detail, Details, EventColumn, EventKind, HitKind, VisitBlock, item_field,
-        kind_code, page_hash,
+        Attribute, BlockValues, Detail, Details, EventColumn, EventKind, HitKind, VisitBlock,
+        item_field, kind_code, page_hash,
     },
 };
 
-use crate::{
-    event_set::EventSet,
-    field::{Attribute, Field},
-    history::history_field,
-    whole_visits::SegmentRef,
-};
+use crate::{event_set::EventSet, field::Field, history::history_field, whole_visits::SegmentRef};
 
 /// A reference to a value in a block's dictionary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,13 +97,20 @@ impl VisitRef {
 
     /// Returns a placeholder for events that belong to no visit.
     pub(crate) fn without_attributes(first: &SegmentRef<'_>) -> Self {
-        let unknown = first.value_at(NO_VALUE);
         Self {
             first_ms: first.time_ms(first.segment.first),
+            ..Self::with_attribute(first.value_at(NO_VALUE))
+        }
+    }
+
+    /// Returns a placeholder with one value in all attribute groups, for conditions that read at most one of them.
+    pub(crate) const fn with_attribute(value: ValueRef) -> Self {
+        Self {
+            first_ms: 0,
             is_attended: false,
-            client: unknown,
-            geo: unknown,
-            acquisition: unknown,
+            client: value,
+            geo: value,
+            acquisition: value,
             entry: PageRef::NONE,
             exit: PageRef::NONE,
             history: ValueRef::NONE,

@@ -7,7 +7,7 @@ use ringtail_analytics::{
 };
 use ringtail_proto::UnixMillis;
 
-use crate::{ScanError, ScanSource, whole_visits::SegmentRef};
+use crate::{SaleItems, ScanError, ScanSource, whole_visits::SegmentRef};
 
 /// How long before the event that represents it an order can be placed.
 const ORDER_LOOKBACK_MS: i64 = 3 * DAY_MS;
@@ -39,7 +39,7 @@ impl RevenueConverter {
         target: &ReportingCurrency,
     ) -> Result<Self, ScanError> {
         let ((start, end), mut orders) = (order_times(range), OrderAmounts::default());
-        source.for_each_sale(start..end, &mut |sale| {
+        source.for_each_sale(start..end, SaleItems::Optional, &mut |sale| {
             orders.extend(sale.foreign_amount(target));
             ControlFlow::Continue(())
         })?;

@@ -138,8 +138,6 @@ pub(crate) struct RowAccumulator {
 const OUTSIDE: u32 = u32::MAX;
 /// The bucket of the placeholder row.
 const NEVER: u32 = u32::MAX - 1;
-/// The index of the placeholder row.
-pub(crate) const NO_ROW: u32 = 0;
 
 impl RowAccumulator {
     pub(crate) fn new(buckets: &[Range<UnixMillis>]) -> Self {
@@ -225,11 +223,12 @@ impl RowAccumulator {
         }
         counts.events += u64::from(events);
         counts.pageviews += u64::from(pageviews);
+        // A visit counts only in its first bucket, so this tests the group's previous row.
         counts.visits += u32::from(latest.visit != self.visits);
         counts.visit = self.visits;
     }
 
-    /// Returns the index of a row for [`Self::count_in_rows`], and creates the row if necessary.
+    /// Returns the index of a row, and creates the row if necessary.
     #[inline]
     pub(crate) fn index_of(&mut self, bucket: u32, group: u32) -> u32 {
         let latest = self.latest.get(group as usize).copied().unwrap_or_default();
@@ -239,29 +238,31 @@ impl RowAccumulator {
         }
     }
 
-    /// Counts a whole visit, given the row of each event and whether it is a page view. The row [`NO_ROW`] counts nowhere.
-    #[inline]
-    pub(crate) fn count_in_rows(
+    /// Counts whole visits, given their visitors. Each event has the index of its visit, its rows, and whether it is a page view.
+    /// The events of a visit must be adjacent.
+    pub(crate) fn count_in_rows<'a>(
         &mut self,
-        visitor: u64,
-        events: impl Iterator<Item = (u32, bool)>,
+        visitors: &[u64],
+        events: impl Iterator<Item = (u32, &'a [u32], bool)>,
     ) {
-        self.visits += 1;
-        // The loop has no unpredictable branch, so that the loads of several rows overlap.
-        for (index, is_pageview) in events {
-            let Some(counts) = self.counts.get_mut(index as usize) else {
-                continue;
-            };
-            let is_first = replace(&mut counts.visit, self.visits) != self.visits;
-            counts.events += 1;
-            counts.pageviews += u64::from(is_pageview);
-            counts.visits += u32::from(is_first);
-            self.ids.add_if(
-                is_first & self.lists_visitors & (index != NO_ROW),
-                visitor,
-                2 * index,
-            );
+        for (visit, rows, is_pageview) in events {
+            let visitor = visitors.get(visit as usize).copied().unwrap_or_default();
+            let number = self.visits + 1 + visit;
+            // No branch depends on a row, so that the loads of several rows overlap.
+            for &index in rows {
+                let Some(counts) = self.counts.get_mut(index as usize) else {
+                    continue;
+                };
+                let is_first = replace(&mut counts.visit, number) != number;
+                counts.events += 1;
+                counts.pageviews += u64::from(is_pageview);
+                counts.visits += u32::from(is_first);
+                if self.lists_visitors {
+                    self.ids.add_if(is_first, visitor, 2 * index);
+                }
+            }
         }
+        self.visits += visitors.len() as u32;
     }
 
     #[inline(never)]

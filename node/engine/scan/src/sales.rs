@@ -3,7 +3,7 @@
 
 use std::{
     ops::{ControlFlow, Range},
-    sync::Arc,
+    sync::{Arc, atomic::Ordering::Relaxed},
 };
 
 use ringtail_analytics::{DAY_MS, Sale};
@@ -21,6 +21,17 @@ const ALLOCATION_BYTES: usize = 32;
 
 /// The number of days that are decoded in parallel.
 const DAYS_PER_BATCH: i64 = 4;
+/// The cost of decoding one sale, in bytes of the read limit.
+const SALE_READ_BYTES: usize = 2_500;
+
+/// Whether a query reads the items of sales, which take about half of their memory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum SaleItems {
+    /// Each sale has its items.
+    Needed,
+    /// A sale may lack its items.
+    Optional,
+}
 
 /// The sales of one UTC day.
 struct DaySales {
@@ -57,10 +68,11 @@ impl ScanSource<'_> {
     /// Visits the orders and refunds of a period, in no particular order, until `each` breaks.
     ///
     /// # Errors
-    /// Fails if a row cannot be read, or the query is cancelled.
+    /// Fails if a row cannot be read, a short query would decode too many sales, or the query is cancelled.
     pub fn for_each_sale(
         &self,
         period: Range<UnixMillis>,
+        items: SaleItems,
         each: &mut dyn FnMut(&Sale) -> ControlFlow<()>,
     ) -> Result<(), ScanError> {
         let (mut start, last, mut has_sales) = (
@@ -87,7 +99,7 @@ impl ScanSource<'_> {
                 flow
             };
             match self
-                .day_sales(day_ms, period.end)?
+                .day_sales(day_ms, period.end, items)?
                 .as_ref()
                 .and_then(|day| day.sales.as_ref())
             {
@@ -97,9 +109,19 @@ impl ScanSource<'_> {
                         .filter(|it| part.contains(&it.time))
                         .try_for_each(visit)
                 }
-                None => self
-                    .view
-                    .for_each_sale((part.start, part.end), self.rows, &mut visit)?,
+                None => {
+                    let mut counted = Ok(());
+                    self.view
+                        .for_each_sale((part.start, part.end), self.rows, &mut |sale| {
+                            counted = self.count_read(SALE_READ_BYTES);
+                            if counted.is_ok() {
+                                visit(sale)
+                            } else {
+                                ControlFlow::Break(())
+                            }
+                        })?;
+                    counted?;
+                }
             }
             if flow.is_break() {
                 break;
@@ -109,41 +131,65 @@ impl ScanSource<'_> {
     }
 
     /// Returns the cached sales of a UTC day, unless it is unfinished or the memory is short. It also caches the next days before `end`.
-    fn day_sales(&self, day_ms: i64, end: UnixMillis) -> Result<Option<Arc<DaySales>>, ScanError> {
+    fn day_sales(
+        &self,
+        day_ms: i64,
+        end: UnixMillis,
+        items: SaleItems,
+    ) -> Result<Option<Arc<DaySales>>, ScanError> {
         let times = |day_ms: i64| {
             (
                 UnixMillis(day_ms),
                 UnixMillis(day_ms.saturating_add(DAY_MS)),
             )
         };
-        let key = |day_ms| DerivedKey::Sales(day_ms, self.view.sales_version(times(day_ms).1));
-        if let Some(day) = self.get_cached(key(day_ms)) {
+        let key = |day_ms, items| {
+            DerivedKey::Sales(day_ms, self.view.sales_version(times(day_ms).1), items)
+        };
+        let with_items = || {
+            self.get_cached::<DaySales>(key(day_ms, SaleItems::Needed))
+                .filter(|it| it.sales.is_some())
+        };
+        if let Some(day) = self.get_cached(key(day_ms, items)).or_else(with_items) {
             return Ok(Some(day));
         }
         let days = (0..DAYS_PER_BATCH).map(|number| day_ms.saturating_add(number * DAY_MS));
         let days = Vec::from_iter(
             days.filter(|it| *it < end.0 && times(*it).1 <= self.view.leader_time()),
         );
-        match self.map(&days, |it| {
-            self.cached(key(*it), || self.load_sales(times(*it)))
-        }) {
+        let days = self.map(&days, |it| {
+            self.cached(key(*it, items), || self.load_sales(times(*it), items))
+        });
+        // The limit is checked afterwards, so that the days stay cached if the query restarts.
+        self.count_read(0)?;
+        match days {
             Err(ScanError::TooManyEvents) => Ok(None),
             days => Ok(days?.into_iter().next()),
         }
     }
 
-    fn load_sales(&self, day: (UnixMillis, UnixMillis)) -> Result<DaySales, ScanError> {
+    fn load_sales(
+        &self,
+        day: (UnixMillis, UnixMillis),
+        items: SaleItems,
+    ) -> Result<DaySales, ScanError> {
         let (mut sales, memory, mut reserved) = (Vec::new(), self.reserve(ENTRY_BYTES)?, Ok(()));
         let fits = || memory.bytes() <= self.cache.memory.bytes_max() / DAYS_PER_BUDGET_MIN;
         self.view.for_each_sale(day, self.rows, &mut |sale| {
-            reserved = memory.grow(sale_bytes(sale));
-            sales.push(sale.clone());
+            let mut sale = sale.clone();
+            if items == SaleItems::Optional {
+                sale.items = Vec::new();
+            }
+            reserved = memory.grow(sale_bytes(&sale));
+            sales.push(sale);
             if reserved.is_ok() && fits() {
                 ControlFlow::Continue(())
             } else {
                 ControlFlow::Break(())
             }
         })?;
+        self.read_bytes
+            .fetch_add(sales.len() * SALE_READ_BYTES, Relaxed);
         reserved?;
         sales.shrink_to_fit();
         let sales = fits().then_some(sales);

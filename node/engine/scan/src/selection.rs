@@ -1,17 +1,21 @@
 //! Selections: the visits of a joined block that can match a filter on visit attributes.
 //!
-//! The requests of a view have the same filter. The first of their scans caches its selections, so that the others do not decompress
-//! the visits that the filter excludes. Those that need no column of events do not read the block at all.
+//! A long scan tests the attributes before it decodes a block's segments, and caches the selection. The other requests of its view have the
+//! same filter, and those that need no column of events then do not read the block at all.
 
 use std::sync::Arc;
 
-use ringtail_analytics::block::{Excerpt, IdSet, JoinedHours, VisitBlock};
+use ringtail_analytics::block::{Attribute, ColumnSet, Excerpt, JoinedHours, VisitBlock};
 use ringtail_proto::Reservation;
 
 use crate::{
-    ScanError, ScanQuery, ScanSource,
+    Filter, ScanError, ScanQuery, ScanSource,
     cache::{Derived, DerivedKey, ENTRY_BYTES},
-    evaluator::SegmentMatch,
+    evaluator::FilterEvaluator,
+    event_set::EventSet,
+    goals::GoalMatcher,
+    refs::ValueRef,
+    site_visits::row_error_for,
 };
 
 /// A selection is worth its memory only if its block has at least this many times its visits.
@@ -34,38 +38,43 @@ impl Derived for Selection {
 pub(crate) struct Selections<'a> {
     source: &'a ScanSource<'a>,
     queries: Vec<&'a ScanQuery>,
-    /// The key of the conditions on visits.
+    /// The conditions on each attribute group that has any.
+    conditions: Vec<(Attribute, Filter)>,
+    /// The key of those conditions.
     filter: u128,
     /// Whether the queries use no field of events.
     has_only_visit_fields: bool,
 }
 
 impl<'a> Selections<'a> {
-    /// Returns `None` if the pass is short, or if its queries have no conditions on visits or different ones.
+    /// Returns `None` if the pass is short, or if its queries have no conditions on attributes or different ones.
     pub(crate) fn new(source: &'a ScanSource<'a>, queries: Vec<&'a ScanQuery>) -> Option<Self> {
-        let mut keys = queries.iter().map(|it| {
-            Some(it.filter.split().0)
-                .filter(|it| !it.is_everything())?
-                .key()
-        });
-        let filter = source
-            .limits
-            .read_bytes_max
-            .is_none()
-            .then(|| keys.next()?)??;
-        keys.all(|key| key == Some(filter)).then(|| Self {
-            source,
-            filter,
-            has_only_visit_fields: queries.iter().all(|it| it.has_only_visit_fields()),
-            queries,
-        })
+        let first = queries
+            .first()
+            .filter(|_| source.limits.read_bytes_max.is_none())?;
+        let conditions_of =
+            |query: &ScanQuery| Attribute::ALL.map(|it| query.filter.conditions_on(it));
+        let key_of = |query: &ScanQuery| Filter::All(conditions_of(query).into()).key();
+        let mut conditions = Vec::from_iter(Attribute::ALL.into_iter().zip(conditions_of(first)));
+        conditions.retain(|(_, it)| !it.is_everything());
+        let filter = key_of(first).filter(|_| !conditions.is_empty())?;
+        queries
+            .iter()
+            .all(|it| key_of(it) == Some(filter))
+            .then(|| Self {
+                source,
+                conditions,
+                filter,
+                has_only_visit_fields: queries.iter().all(|it| it.has_only_visit_fields()),
+                queries,
+            })
     }
 
     fn key(&self, checksum: u64) -> DerivedKey {
         DerivedKey::Selection(checksum, self.filter)
     }
 
-    /// Returns the visits of joined hours: the selected ones if those are cached, and otherwise all that `load` returns.
+    /// Returns the visits of joined hours: the selected ones if those are cached, and otherwise a block for [`Self::apply`].
     pub(crate) fn read(
         &self,
         joined: &JoinedHours,
@@ -75,7 +84,7 @@ impl<'a> Selections<'a> {
             .row(Excerpt::Visits)
             .map(|(_, checksum)| self.key(checksum));
         match key.and_then(|key| self.source.get_cached::<Selection>(key)) {
-            None => load(),
+            None => Ok(load()?.and_then(|block| block.packed_copy()).map(Arc::new)),
             Some(it)
                 if self.has_only_visit_fields
                     && self
@@ -91,43 +100,66 @@ impl<'a> Selections<'a> {
         }
     }
 
-    /// Caches the selection of a block, given the prefilter's results of a query that has only fields of visits.
-    pub(crate) fn insert(&self, block: &VisitBlock, passes: &[SegmentMatch]) {
-        let selected = passes.iter().filter(|it| **it != SegmentMatch::No).count();
-        let Some(checksum) = block
-            .joined_checksum()
-            .filter(|_| selected <= passes.len() / REDUCTION_MIN)
-        else {
-            return;
+    /// Removes the visits that cannot match from a block of this pass, if they are most of its visits, and caches the rest.
+    pub(crate) fn apply(&self, block: &Arc<VisitBlock>) -> Result<(), ScanError> {
+        let Some(checksum) = block.joined_checksum() else {
+            return Ok(());
         };
-        // Without the memory for a selection, the next scan reads the whole block.
-        _ = self.source.cached(self.key(checksum), || {
-            let (segments, span) = (block.segments().iter().zip(passes), block.span());
-            let partial = segments
-                .clone()
-                .filter(|(it, passes)| **passes != SegmentMatch::No && !it.has_whole_run());
-            let visitors = IdSet::from_iter(partial.map(|(it, _)| it.visitor));
-            // A run takes its attributes from any of its segments, which can be in another block.
-            let numbers = (0..).zip(segments).filter(|(_, (it, passes))| {
-                **passes != SegmentMatch::No
-                    || !it.has_whole_run()
-                        && (it.run.0 < span.start
-                            || it.run.1 >= span.end
-                            || visitors.contains(&it.visitor))
-            });
-            let (numbers, first_events): (Vec<_>, Vec<_>) = numbers
-                .map(|(number, (it, _))| (number, it.events.0))
-                .unzip();
-            let block = Arc::new(block.select(&numbers).ok_or(ScanError::TooManyEvents)?);
-            let bytes = ENTRY_BYTES
-                + size_of::<VisitBlock>()
-                + block.memory_bytes()
-                + size_of_val(first_events.as_slice());
-            Ok(Selection {
-                block,
-                first_events,
-                memory: self.source.reserve(bytes)?,
+        let (blocks, mut goals) = (std::slice::from_ref(block), GoalMatcher::new(&[]));
+        let (attributes, mut filters): (Vec<_>, Vec<_>) = self
+            .conditions
+            .iter()
+            .map(|(attribute, filter)| {
+                (
+                    *attribute,
+                    FilterEvaluator::new(filter, &goals, self.source.is_cancelled),
+                )
             })
-        });
+            .unzip();
+        let is_match = |index: usize, id| {
+            filters.get_mut(index).is_some_and(|filter| {
+                !filter
+                    .matching_without_visit(
+                        EventSet::UNKNOWN,
+                        ValueRef { block: 0, id },
+                        blocks,
+                        &mut goals,
+                    )
+                    .is_empty()
+            })
+        };
+        let is_selected = block
+            .unpack_selected(&attributes, is_match, block.segment_count() / REDUCTION_MIN)
+            .map_err(row_error_for(block))?;
+        // A cancellation makes the filter's results wrong.
+        self.source.check()?;
+        if is_selected {
+            // Without the memory for a selection, the next scan selects the visits again.
+            _ = self
+                .source
+                .cached(self.key(checksum), || self.selection_of(block));
+        }
+        Ok(())
+    }
+
+    fn selection_of(&self, block: &VisitBlock) -> Result<Selection, ScanError> {
+        block
+            .unpack(&ColumnSet::default())
+            .map_err(row_error_for(block))?;
+        let first_events = Vec::from_iter(block.segments().iter().map(|it| it.events.0));
+        let block = Arc::new(
+            block
+                .without_event_values()
+                .expect("the block is joined and decompressed"),
+        );
+        let bytes = ENTRY_BYTES
+            + size_of::<VisitBlock>()
+            + block.memory_bytes()
+            + size_of_val(first_events.as_slice());
+        Ok(Selection {
+            block,
+            first_events,
+            memory: self.source.reserve(bytes)?,
+        })
     }
 }

@@ -202,6 +202,11 @@ impl SiteVisits {
         Ok(())
     }
 
+    /// Returns the number of segments in all blocks, which is an upper bound on the number of visits.
+    pub(crate) fn segment_count(&self) -> usize {
+        self.blocks.iter().map(|it| it.segment_count()).sum()
+    }
+
     /// Returns the indexes of the segments of a decompressed block that can be [needed](Self::is_needed).
     pub(crate) fn candidates(&self, block: usize) -> Range<usize> {
         let segments = self.blocks.get(block).map_or(&[][..], |it| it.segments());

@@ -1,5 +1,7 @@
 //! A cache of per-value results.
 
+use ringtail_analytics::block::decode_id;
+
 use crate::refs::ValueRef;
 
 /// Cached results, keyed by value id.
@@ -26,6 +28,21 @@ impl<T: Copy> ValueCache<T> {
             .get(block)
             .and_then(|cached| *cached.get(position)?);
         cached.unwrap_or_else(|| self.insert_with(block, position, compute))
+    }
+
+    /// Returns the values that have a result, by block and then by id.
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (ValueRef, &mut T)> {
+        (0..).zip(&mut self.results).flat_map(|(block, results)| {
+            (0..).zip(results).filter_map(move |(position, result)| {
+                Some((
+                    ValueRef {
+                        block,
+                        id: decode_id(position),
+                    },
+                    result.as_mut()?,
+                ))
+            })
+        })
     }
 
     #[inline(never)]

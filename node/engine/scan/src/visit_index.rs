@@ -36,6 +36,8 @@ pub(crate) type IndexedVisit<'a> = (VisitorEntry, Option<&'a str>);
 struct IndexPart {
     /// Sorted by owner and then by time.
     visits: Vec<VisitorEntry>,
+    /// The start of the earliest run.
+    first_ms: i64,
     /// The position of the first visit of each slot, followed by the number of visits. Visitor ids are hashes, so a
     /// lookup takes constant time.
     directory: Vec<u32>,
@@ -79,6 +81,7 @@ impl IndexPart {
         directory.resize(slots + 1, visits.len() as u32);
         memory.grow(ENTRY_BYTES + size_of_val(directory.as_slice()))?;
         Ok(Self {
+            first_ms: visits.iter().map(|it| it.run().0).fold(i64::MAX, i64::min),
             visits,
             directory,
             sources,
@@ -157,9 +160,13 @@ impl VisitIndex {
         self.parts.iter().map(|it| it.reserved_bytes()).sum()
     }
 
+    fn parts_until(&self, until_ms: i64) -> impl Iterator<Item = &Arc<IndexPart>> {
+        self.parts.iter().filter(move |it| it.first_ms <= until_ms)
+    }
+
     /// Loads the entries of some visitors into the CPU cache. A short loop lets the loads overlap, whereas each lookup would wait for its own.
-    pub(crate) fn prefetch(&self, owners: &[u64]) {
-        for part in &self.parts {
+    pub(crate) fn prefetch(&self, owners: &[u64], until_ms: i64) {
+        for part in self.parts_until(until_ms) {
             let slots = Vec::from_iter(owners.iter().filter_map(|owner| part.slot(*owner)));
             let ends = slots.iter().filter_map(|slot| {
                 Some(slot.first()?.owner ^ slot.get(slot.len() / 2)?.owner ^ slot.last()?.owner)
@@ -168,16 +175,23 @@ impl VisitIndex {
         }
     }
 
-    /// Replaces the contents of `visits` with those of some visitors, in order.
-    pub(crate) fn find_visits<'a>(&'a self, owners: &[u64], visits: &mut Vec<IndexedVisit<'a>>) {
+    /// Replaces the contents of `visits` with those of some visitors, in order. It omits the runs that begin after `until_ms`.
+    pub(crate) fn find_visits<'a>(
+        &'a self,
+        owners: &[u64],
+        until_ms: i64,
+        visits: &mut Vec<IndexedVisit<'a>>,
+    ) {
         visits.clear();
         for &owner in owners {
-            for part in &self.parts {
+            for part in self.parts_until(until_ms) {
                 let slot = part.slot(owner).unwrap_or_default();
                 let later = slot
                     .get(slot.partition_point(|it| it.owner < owner)..)
                     .unwrap_or_default();
-                let own = later.iter().take_while(|it| it.owner == owner);
+                let own = later
+                    .iter()
+                    .take_while(|it| it.owner == owner && it.run().0 <= until_ms);
                 visits.extend(own.map(|it| {
                     (
                         *it,

@@ -87,7 +87,7 @@ impl<'a> Windows<'a> {
         }))
     }
 
-    /// Makes the windows read cached selections instead of their blocks.
+    /// Makes the windows read cached selections where they exist, and otherwise private blocks for [`Selections::apply`].
     pub(crate) fn with_selections(self, selections: Option<&'a Selections<'a>>) -> Self {
         self.cursor().selections = selections;
         self

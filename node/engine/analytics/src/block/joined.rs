@@ -12,6 +12,8 @@ mod directory;
 mod encode;
 mod job;
 mod layout;
+mod segments;
+mod selection;
 mod writer;
 
 pub use decode::JoinedDictionary;

@@ -3,6 +3,7 @@
 //! A block hides where its visits come from: the hot state, a stored hour of any version, or a joined day. This module also
 //! exports the types that describe a block's events. Nothing in it changes a site's state.
 
+mod attribute;
 mod excerpt;
 mod hot_blocks;
 mod joined;
@@ -12,6 +13,7 @@ mod visit_block;
 mod visitor_list;
 mod writer;
 
+pub use attribute::Attribute;
 pub use excerpt::{Excerpt, ExcerptWriter};
 pub use hot_blocks::HotBlocks;
 pub(crate) use joined::check_joined_days;

@@ -260,7 +260,7 @@ impl VisitBlock {
             None => self
                 .joined
                 .as_ref()
-                .filter(|row| row.checksum.is_some())
+                .filter(|_| self.segments.get().is_none())
                 .map_or(self.segments().len(), JoinedRow::segment_count),
         }
     }
@@ -308,10 +308,11 @@ impl VisitBlock {
         self.joined.is_some()
     }
 
-    /// Returns the checksum of the joined row, or `None` if the block is not joined or was narrowed.
+    /// Returns the checksum of the joined row, or `None` if the block is not joined or lacks some of its segments.
     #[must_use]
     pub fn joined_checksum(&self) -> Option<u64> {
-        self.joined.as_ref()?.checksum
+        let row = self.joined.as_ref()?;
+        (self.segment_count() == row.segment_count()).then_some(row.checksum)
     }
 
     /// Decompresses the block, and returns whether it has folded some of its values into the remainder.

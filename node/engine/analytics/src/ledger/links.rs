@@ -1,6 +1,6 @@
 //! Reads of the links between visitors and users, which are in the rows of users, of buyers and of summaries.
 
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, RangeInclusive};
 
 use ringtail_proto::{RowReader, SiteRow};
 use smallvec::SmallVec;
@@ -87,6 +87,20 @@ impl SiteView {
         rows: &dyn RowReader,
         each: &mut dyn FnMut(Link) -> Result<(), E>,
     ) -> Result<(), E> {
+        self.for_each_link_in(u64::MIN..=u64::MAX, rows, each)
+    }
+
+    /// Like [`Self::for_each_link`], for the rows with some keys. The keys are hashes, so equal ranges have similar numbers of links.
+    ///
+    /// # Errors
+    /// Fails if a row cannot be read, or if `each` fails.
+    pub fn for_each_link_in<E: From<StateError>>(
+        &self,
+        keys: RangeInclusive<u64>,
+        rows: &dyn RowReader,
+        each: &mut dyn FnMut(Link) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let range = |row: fn(u64) -> SiteRow| (row(*keys.start()), row(*keys.end()));
         let mut error = None;
         let mut visit = |links: Links| {
             error = error
@@ -98,16 +112,24 @@ impl SiteView {
                 ControlFlow::Continue(())
             }
         };
-        self.ledger
-            .for_each_person(rows, &mut |user, person| visit(of_person(user, person)))?;
+        self.ledger.people.for_each(
+            range(SiteRow::Person),
+            rows,
+            &mut |row, person| match row {
+                SiteRow::Person(user) => visit(of_person(user, person)),
+                _ => ControlFlow::Continue(()),
+            },
+        )?;
         self.ledger
             .summaries
-            .for_each(SUMMARY_ROWS, rows, &mut |_, summaries| {
+            .for_each(range(SiteRow::Summaries), rows, &mut |_, summaries| {
                 visit(of_summaries(summaries))
             })?;
         self.ledger
             .buyers
-            .for_each(BUYER_ROWS, rows, &mut |_, buyer| visit(of_buyer(*buyer)))?;
+            .for_each(range(SiteRow::Buyer), rows, &mut |_, buyer| {
+                visit(of_buyer(*buyer))
+            })?;
         error.map_or(Ok(()), Err)
     }
 

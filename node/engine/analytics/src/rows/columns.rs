@@ -106,6 +106,23 @@ impl PackedColumn {
         })
     }
 
+    /// Reads a section with several columns of one length.
+    pub(crate) fn read_several<const N: usize>(
+        mut bytes: Bytes,
+        len: usize,
+    ) -> Result<[Self; N], RowError> {
+        let mut columns = std::array::from_fn(|_| Self::default());
+        for column in &mut columns {
+            *column = Self::read(&bytes, len)?;
+            bytes = bytes.slice(
+                bytes
+                    .first()
+                    .map_or(0, |width| 1 + usize::from(*width) * len)..,
+            );
+        }
+        Ok(columns)
+    }
+
     /// Packs numbers into a column.
     pub(crate) fn from_numbers(numbers: &[u32]) -> Self {
         let mut column = ColumnWriter::default();
@@ -149,13 +166,29 @@ impl PackedColumn {
     /// Returns all numbers.
     pub fn to_vec(&self) -> Vec<u32> {
         let mut numbers = vec![0; self.len];
-        for (byte, plane) in self.planes.chunks(self.len.max(1)).enumerate() {
-            numbers
-                .iter_mut()
-                .zip(plane)
-                .for_each(|(number, plane_byte)| *number |= u32::from(*plane_byte) << (8 * byte));
-        }
+        self.unpack_into(0, &mut numbers);
         numbers
+    }
+
+    /// Returns the numbers from a position on, padded with zeros.
+    #[inline]
+    pub(crate) fn chunk<const N: usize>(&self, start: usize) -> [u32; N] {
+        let mut numbers = [0; N];
+        self.unpack_into(start, &mut numbers);
+        numbers
+    }
+
+    /// Writes the numbers from a position on into a slice of zeros.
+    #[inline]
+    fn unpack_into(&self, start: usize, numbers: &mut [u32]) {
+        for (byte, plane) in self.planes.chunks(self.len.max(1)).enumerate() {
+            for (number, plane_byte) in numbers
+                .iter_mut()
+                .zip(plane.get(start..).unwrap_or_default())
+            {
+                *number |= u32::from(*plane_byte) << (8 * byte);
+            }
+        }
     }
 
     /// Returns a bitmap, least significant bit first, of the positions whose number satisfies `is_match`. The predicate
@@ -178,8 +211,10 @@ impl PackedColumn {
             .copied()
             .filter(|number| is_match(*number))
             .collect();
-        if let [only] = matching.as_slice() {
-            return self.bitmap_of(*only);
+        match matching.as_slice() {
+            [] => return vec![0; self.len.div_ceil(BITS)],
+            [only] => return self.bitmap_of(*only),
+            _ => {}
         }
         let mut matches = vec![false; self.occurring().last().map_or(0, |last| *last as usize + 1)];
         for number in matching {

@@ -168,6 +168,20 @@ fn the_orders_of_a_report_are_not_limited_by_its_rows() {
 }
 
 #[test]
+fn a_report_of_items_does_not_use_the_sales_that_were_cached_without_them() {
+    let extras = json!({"order_id": "A-1", "items": [{"name": "Pan", "quantity": 2}]});
+    let site = stored([order(1, hit(START, 1, "/")).with_extras(extras)].into_iter());
+    let table = |metric, by, filters| site.table(in_march(&[metric], by, filters));
+    assert_eq!(table("orders", &[], json!([])), ": 1\n");
+    assert_eq!(table("item_quantity", &[], json!([])), ": 2\n");
+    assert_eq!(table("orders", &["item:name"], json!([])), "Pan: 1\n");
+    assert_eq!(
+        table("orders", &[], json!([["is", "item:name", ["Pan"]]])),
+        ": 1\n"
+    );
+}
+
+#[test]
 fn after_the_first_question_about_people_the_others_read_only_their_period() {
     let daily = (0..300).map(|day| {
         order(

@@ -76,7 +76,12 @@ fn users_come_from_the_ledger_while_the_index_is_damaged() {
     let mut site = many_users();
     site.use_link_index(1 << 30);
     site.damage_link_index();
+    site.reports.window_bytes = 1;
+    site.take_users_scanned();
     assert_eq!(site.table(in_march(&["users"], &[], json!([]))), ": 3000\n");
+    // Each thread reads the ledger at most once, although the period has 30 windows.
+    let scanned = site.take_users_scanned();
+    assert!((1..=5).contains(&(scanned / USERS as usize)), "{scanned}");
     assert_eq!(site.table(on_day(16, &["visit:number"])), "2: 200 0\n");
 }
 

@@ -3,8 +3,8 @@
 
 mod analyses;
 mod bad_input;
+mod batches;
 mod breakdowns;
-mod by_column;
 mod calendar_comparisons;
 mod cause_rates;
 mod changes;

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, ops::Range};
 use hashbrown::HashMap;
 use ringtail_analytics::{
     Dimension, ExpiredVisit,
-    block::{CAMPAIGN_DIMENSIONS, EventColumn, HitKind, IdSet, campaign_field},
+    block::{Attribute, CAMPAIGN_DIMENSIONS, EventColumn, HitKind, IdSet, campaign_field},
 };
 
 use super::{
@@ -18,7 +18,7 @@ use super::{
     visit::{ALL_TIME, Visit, VisitEvent},
     window::Window,
 };
-use crate::{Field, Filter, Matcher, ScanError, field::Attribute};
+use crate::{Field, Filter, Matcher, ScanError};
 
 /// A conversion is counted as this many parts, so that sums of fractions do not depend on their order.
 pub const CONVERSION_PARTS: i128 = 1_000_000_000_000;

@@ -19,8 +19,8 @@ use super::{
     window::Window,
 };
 use crate::{
-    Field, Filter, Matcher, ScanError, event_set::MatchBitmaps, revenue_converter::order_times,
-    user_links::user_key,
+    Field, Filter, Matcher, SaleItems, ScanError, event_set::MatchBitmaps,
+    revenue_converter::order_times, user_links::user_key,
 };
 
 /// An amount in millionths of a currency.
@@ -104,7 +104,7 @@ impl<'a> OrderReader<'a> {
             self.searches += 1;
             self.source
                 .scan
-                .for_each_sale(range.0..range.1, &mut |sale| {
+                .for_each_sale(range.0..range.1, SaleItems::Optional, &mut |sale| {
                     let origin = sale
                         .origin
                         .filter(|origin| !sale.is_refund && event_times.contains(&origin.time.0));

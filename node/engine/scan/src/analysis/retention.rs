@@ -199,7 +199,7 @@ impl Analyzer<'_> {
         people.retain(|&person| {
             let (mut first, mut may_have_bought) = (None, query.is_by_order);
             for visitor in links.visitors_of(person).chain([person]) {
-                index.find_visits(&[visitor], &mut visits);
+                index.find_visits(&[visitor], i64::MAX, &mut visits);
                 for &(visit, source) in &visits {
                     let run = visit.run();
                     let first_visit_end_ms = || zone.hour_of(UnixMillis(run.0)).0 + DAY_MS;

@@ -5,7 +5,9 @@ use std::{collections::BTreeMap, ops::Range};
 use ringtail_analytics::{
     DAY_MS, Dimension, ExpiredPurchase, ExpiredVisit, Link, LinkReach, REMAINDER, Summary,
     SummaryContent, VisitorHistory,
-    block::{CAMPAIGN_DIMENSIONS, IdMap, IdSet, VisitorLink, campaign_field, campaign_text},
+    block::{
+        Attribute, CAMPAIGN_DIMENSIONS, IdMap, IdSet, VisitorLink, campaign_field, campaign_text,
+    },
 };
 
 use super::{
@@ -16,7 +18,7 @@ use super::{
     visit::{ALL_TIME, Visit},
     window::Window,
 };
-use crate::{Field, Filter, ScanError, field::Attribute};
+use crate::{Field, Filter, ScanError};
 
 /// How long after their expiry visits remain touches for attribution.
 const TOUCH_MS_MAX: i64 = AttributionQuery::LOOKBACK_DAYS_MAX as i64 * DAY_MS;

@@ -21,6 +21,8 @@ use crate::{
 
 /// The number of visits between two checks of the limits.
 const VISITS_PER_CHECK: u64 = 256;
+/// The segments of a batch stay in the CPU cache while its users are looked up.
+const SEGMENTS_PER_BATCH: usize = 256;
 
 /// The loaded visits of a window. Matchers and labelers register the fields that they read when they are created.
 pub(super) struct Window<'a> {
@@ -199,35 +201,39 @@ impl<'a> Window<'a> {
             if !self.needs.filter.is_everything() && has_hour_in(block, &self.visits.range) {
                 self.unpack(block, columns)?;
                 passes = filter
-                    .prefilter(index, &self.visits.blocks, &mut goals)
+                    .prefilter(index, self.visits, &mut goals)
                     .by_segment(block);
             }
             let candidates = self.visits.candidates(index);
-            whole.clear();
-            for (number, segment) in (candidates.start as u32..)
-                .zip(block.segments().get(candidates).unwrap_or_default())
+            let segments = block.segments().get(candidates.clone()).unwrap_or_default();
+            for (start, segments) in candidates
+                .step_by(SEGMENTS_PER_BATCH)
+                .zip(segments.chunks(SEGMENTS_PER_BATCH))
             {
-                if !self.visits.is_needed(index, segment) {
-                    continue;
+                whole.clear();
+                for (number, segment) in (start as u32..).zip(segments) {
+                    if !self.visits.is_needed(index, segment) {
+                        continue;
+                    }
+                    if !segment.has_whole_run() {
+                        partial.push((segment.run.1, SegmentLocation::new(segment, index, number)));
+                    } else if passes.get(number as usize) != Some(&SegmentMatch::No)
+                        || block.unlisted(number).is_some()
+                    {
+                        whole.extend(SegmentRef::new(index as u32, block, number));
+                    }
                 }
-                if !segment.has_whole_run() {
-                    partial.push((segment.run.1, SegmentLocation::new(segment, index, number)));
-                } else if passes.get(number as usize) != Some(&SegmentMatch::No)
-                    || block.unlisted(number).is_some()
-                {
-                    whole.extend(SegmentRef::new(index as u32, block, number));
-                }
-            }
-            // A separate loop lets the memory loads of the users overlap.
-            users.clear();
-            users.extend(whole.iter().map(|it| user_of(it.segment)));
-            for (visit, user) in whole.iter().zip(&users) {
-                let bin = bin_of(user.unwrap_or(visit.segment.owner()));
-                if self.bins.contains(&bin)
-                    || is_shared(visit.segment)
-                    || visit.unlisted().is_some()
-                {
-                    each(std::slice::from_ref(visit), *user)?;
+                // A separate loop lets the memory loads of the users overlap.
+                users.clear();
+                users.extend(whole.iter().map(|it| user_of(it.segment)));
+                for (visit, user) in whole.iter().zip(&users) {
+                    let bin = bin_of(user.unwrap_or(visit.segment.owner()));
+                    if self.bins.contains(&bin)
+                        || is_shared(visit.segment)
+                        || visit.unlisted().is_some()
+                    {
+                        each(std::slice::from_ref(visit), *user)?;
+                    }
                 }
             }
             // A run is assembled as soon as it is complete, while its blocks are still in the CPU cache.

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use ringtail_analytics::block::{BlockSegment, VisitBlock};
 
 use super::{FilterEvaluator, FilterNode, ValueTest};
-use crate::{event_set::EventSet, goals::GoalMatcher, refs::ValueRef};
+use crate::{event_set::EventSet, goals::GoalMatcher, refs::ValueRef, site_visits::SiteVisits};
 
 /// Whether the events of a segment match the filter. The order makes `min` a logical AND and `max` a logical OR.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,11 +29,11 @@ pub(crate) enum SegmentMatch {
     No,
     /// Some events may match, so each must be tested.
     Maybe,
-    /// All events match because of the visit's attributes, regardless of their pages.
+    /// All events match because of the visit's attributes or history, regardless of their pages.
     Yes,
 }
 
-/// The prefilter's result for a block. The variant depends only on the filter.
+/// The prefilter's result for a block. The variant is the same for all blocks of a query that have visits.
 pub(crate) enum PrefilterResult {
     /// The same result for all segments.
     Uniform(SegmentMatch),
@@ -95,6 +95,8 @@ struct Prefilter<'a, 't> {
     block: u32,
     blocks: &'a [Arc<VisitBlock>],
     segments: &'a [BlockSegment],
+    /// The history of each segment, if the query has loaded them.
+    histories: Option<&'a Vec<ValueRef>>,
     tests: &'a mut [ValueTest<'t>],
     goals: &'a mut GoalMatcher,
 }
@@ -104,10 +106,12 @@ impl FilterEvaluator<'_> {
     pub(crate) fn prefilter(
         &mut self,
         block: usize,
-        blocks: &[Arc<VisitBlock>],
+        window: &SiteVisits,
         goals: &mut GoalMatcher,
     ) -> PrefilterResult {
+        let blocks = &window.blocks;
         let mut prefilter = Prefilter {
+            histories: window.histories.get(block),
             block: block as u32,
             blocks,
             segments: blocks.get(block).map_or(&[], |block| block.segments()),
@@ -155,7 +159,7 @@ impl Prefilter<'_, '_> {
         }
     }
 
-    /// Tests a field of events or a visit attribute. Returns `None` if that needs the assembled visit or would exclude little.
+    /// Tests a field of events or of segments. Returns `None` if that needs the assembled visit or would exclude little.
     fn evaluate_test(&mut self, test: usize, outcome: bool) -> Option<PrefilterResult> {
         let (block, blocks) = (self.block, self.blocks);
         let test = self.tests.get_mut(test)?;
@@ -164,20 +168,29 @@ impl Prefilter<'_, '_> {
             // Nearly every visit has an event with another value, so a negated test would exclude little.
             return outcome.then(|| segments_with_match(self.segments, block, matching));
         }
-        let attribute = test.condition.field.attribute()?;
-        let each = self.segments.iter().map(|segment| {
-            let value_ref = ValueRef {
-                block,
-                id: attribute.of(segment),
-            };
-            let decide = || test.condition.matches(value_ref, blocks);
-            if test.cache.get_or_insert_with(value_ref, decide) == outcome {
+        let decide = |value_ref| {
+            let matches = || test.condition.matches(value_ref, blocks);
+            if test.cache.get_or_insert_with(value_ref, matches) == outcome {
                 SegmentMatch::Yes
             } else {
                 SegmentMatch::No
             }
-        });
-        Some(PrefilterResult::BySegment(each.collect()))
+        };
+        Some(PrefilterResult::BySegment(
+            if test.condition.field.is_history_field() {
+                self.histories?.iter().copied().map(decide).collect()
+            } else {
+                let attribute = test.condition.field.attribute()?;
+                self.segments
+                    .iter()
+                    .map(|it| ValueRef {
+                        block,
+                        id: attribute.of(it),
+                    })
+                    .map(decide)
+                    .collect()
+            },
+        ))
     }
 }
 

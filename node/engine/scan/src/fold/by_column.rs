@@ -1,47 +1,83 @@
-//! A faster way to count the most common visits of a report whose groups are the values of one column, such as the pages.
+//! Counts a [batch](super::batch) for a report whose groups follow from one column, such as the pages or the items.
 //!
-//! Counting a visit alone looks up the row of each event. Here the rows of all values are found first, in the order of the
+//! Counting a visit alone looks up the rows of each event. Here the rows of all values are found first, in the order of the
 //! block's dictionary.
 
-use std::iter::zip;
-
-use ringtail_analytics::block::{ENGAGEMENT, EventColumn, PAGEVIEW, VisitBlock};
+use ringtail_analytics::block::{ENGAGEMENT, EventColumn, PAGEVIEW, PackedColumn};
 
 use super::ScanFold;
-use crate::{refs::VisitRef, rows::NO_ROW, whole_visits::SegmentRef};
+use crate::{
+    event_set::EventSet,
+    groups::single_group,
+    refs::{EventRef, ValueRef, VisitRef},
+    whole_visits::SegmentRef,
+};
+
+/// Marks a value that no counted event has.
+const UNUSED: u32 = u32::MAX;
+
+/// An event that matches the filter and is not an engagement event.
+#[derive(Clone, Copy)]
+struct CountedEvent {
+    /// The stored number in the column.
+    value: u32,
+    /// The index of the visit in the batch.
+    visit: u32,
+    is_pageview: bool,
+}
+
+/// The rows in which the events with each value count.
+struct ValueRows {
+    rows: Vec<u32>,
+    /// The position in `rows` at which those of each value begin, followed by the length of `rows`.
+    starts: Vec<u32>,
+}
+
+impl ValueRows {
+    #[inline]
+    fn of(&self, value: u32) -> &[u32] {
+        match self.starts.get(value as usize..) {
+            Some([start, end, ..]) => self
+                .rows
+                .get(*start as usize..*end as usize)
+                .unwrap_or_default(),
+            _ => &[],
+        }
+    }
+}
 
 impl ScanFold<'_> {
-    /// Returns whether [`Self::count_by_column`] can count visits of a decompressed block.
-    pub(crate) fn can_count_by_column(&self, block_index: u32, block: &VisitBlock) -> bool {
-        self.tallies
-            .groups
-            .column(block_index, self.blocks)
-            .is_some()
-            && !(self.with_revenue || self.with_marks || self.with_users || self.with_vitals)
-            && self.visit_metrics.is_none()
-            && !self.query.splits_an_hour(&block.span())
-    }
-
-    /// Counts visits of one block, which must be in the order of their hours. Each must be a whole, attended run,
-    /// and all its events must be listed and match the filter.
-    pub(crate) fn count_by_column(&mut self, visits: &[SegmentRef<'_>]) {
+    /// Counts ordinary visits that match the visit-level conditions. Without `tests_events`, all their events must match too.
+    pub(super) fn count_by_column(
+        &mut self,
+        visits: &[SegmentRef<'_>],
+        column: EventColumn,
+        tests_events: bool,
+    ) {
         let Some(&SegmentRef {
             block_index, block, ..
         }) = visits.first()
         else {
             return;
         };
-        let column = self
-            .tallies
-            .groups
-            .column(block_index, self.blocks)
-            .expect("the caller has checked for the column");
-        let values = column.to_vec();
-        let events = |visit: &SegmentRef<'_>| {
-            let values = values.get(visit.segment.positions()).unwrap_or_default();
-            zip(values, block.kinds(visit.segment))
-        };
-        let (mut rest, mut rows) = (visits, vec![NO_ROW; column.largest() as usize + 1]);
+        let column = block
+            .column(column)
+            .expect("the prefilter has decompressed the column");
+        let matching = Vec::from_iter(EventSet::for_range(block_index, 0..block.events).map(
+            |events| {
+                if tests_events {
+                    self.event_filter.matching_without_visit(
+                        events,
+                        ValueRef::NONE,
+                        self.blocks,
+                        &mut self.goals,
+                    )
+                } else {
+                    events
+                }
+            },
+        ));
+        let (mut rest, mut event_positions) = (visits, vec![UNUSED; column.largest() as usize + 1]);
         while let Some(first) = rest.first() {
             let bucket = self.tallies.rows.bucket(first.time_ms(0));
             let end = rest
@@ -52,29 +88,14 @@ impl ScanFold<'_> {
             let Some(bucket) = bucket else {
                 continue;
             };
-            // Only the values that are counted may get a row, so they first get a mark that differs from `NO_ROW`.
-            rows.fill(NO_ROW);
-            for (value, kind) in own.iter().flat_map(events) {
-                if let Some(mark) = rows.get_mut(*value as usize) {
-                    *mark |= u32::from(*kind != ENGAGEMENT);
-                }
-            }
-            for (value, row) in (0..).zip(&mut rows).filter(|(_, mark)| **mark != NO_ROW) {
-                let group = self
-                    .tallies
-                    .groups
-                    .for_value(block_index, value, self.blocks);
-                *row = self.tallies.rows.index_of(bucket, group);
-            }
-            for visit in own {
-                let events = events(visit).map(|(value, kind)| {
-                    let row = rows.get(*value as usize).filter(|_| *kind != ENGAGEMENT);
-                    (row.copied().unwrap_or(NO_ROW), *kind == PAGEVIEW)
-                });
-                self.tallies
-                    .rows
-                    .count_in_rows(visit.segment.visitor, events);
-            }
+            let (visitors, events) = counted_events(own, column, &matching, &mut event_positions);
+            let rows = self.rows_of_values(block_index, bucket, &event_positions);
+            self.tallies.rows.count_in_rows(
+                &visitors,
+                events
+                    .iter()
+                    .map(|it| (it.visit, rows.of(it.value), it.is_pageview)),
+            );
         }
         let has_samples = |column| block.column(column).is_some_and(|it| it.largest() > 0);
         if self.engagement.is_some()
@@ -88,4 +109,68 @@ impl ScanFold<'_> {
             }
         }
     }
+
+    /// Finds or creates the rows of the values that are in use, given the position of an event with each value.
+    fn rows_of_values(&mut self, block: u32, bucket: u32, event_positions: &[u32]) -> ValueRows {
+        let (groups, visit) = (
+            &mut self.tallies.groups,
+            VisitRef::with_attribute(ValueRef::NONE),
+        );
+        let has_one_group = groups.column(block, self.blocks).is_some();
+        let (mut rows, mut starts) = (Vec::new(), Vec::with_capacity(event_positions.len() + 1));
+        starts.push(0);
+        for (value, &position) in (0..).zip(event_positions) {
+            if position != UNUSED {
+                let own = if has_one_group {
+                    single_group(groups.for_value(block, value, self.blocks))
+                } else {
+                    groups.for_event(
+                        &visit,
+                        &EventRef::at(block, position as usize),
+                        &mut self.goals,
+                        self.blocks,
+                    )
+                };
+                rows.extend_from_slice(&own);
+            }
+            starts.push(rows.len() as u32);
+        }
+        // So far the list has groups. Replacing them with their rows in a separate loop lets the memory loads overlap.
+        for group in &mut rows {
+            *group = self.tallies.rows.index_of(bucket, *group);
+        }
+        ValueRows { rows, starts }
+    }
+}
+
+/// Returns the visitors and the counted events of some visits. For each value, it sets `event_positions` to the position of such an event or to [`UNUSED`].
+fn counted_events(
+    visits: &[SegmentRef<'_>],
+    column: &PackedColumn,
+    matching: &[EventSet],
+    event_positions: &mut [u32],
+) -> (Vec<u64>, Vec<CountedEvent>) {
+    event_positions.fill(UNUSED);
+    let mut visitors = Vec::with_capacity(visits.len());
+    let mut events = Vec::with_capacity(visits.iter().map(|it| it.segment.positions().len()).sum());
+    for (visit, SegmentRef { block, segment, .. }) in (0..).zip(visits) {
+        visitors.push(segment.visitor);
+        let values = segment.positions().zip(column.numbers(segment.positions()));
+        for ((position, value), &kind) in values.zip(block.kinds(segment)) {
+            if kind != ENGAGEMENT
+                && matching
+                    .get(position / u64::BITS as usize)
+                    .is_some_and(|it| it.contains(position))
+                && let Some(event_position) = event_positions.get_mut(value as usize)
+            {
+                *event_position = position as u32;
+                events.push(CountedEvent {
+                    value,
+                    visit,
+                    is_pageview: kind == PAGEVIEW,
+                });
+            }
+        }
+    }
+    (visitors, events)
 }

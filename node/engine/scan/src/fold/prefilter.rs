@@ -42,14 +42,18 @@ impl ScanFold<'_> {
         }
         let visit_filter = self
             .visit_filter
-            .prefilter(block_index, self.blocks, &mut self.goals);
+            .prefilter(block_index, self.visits, &mut self.goals);
         let event_filter = self
             .event_filter
-            .prefilter(block_index, self.blocks, &mut self.goals);
+            .prefilter(block_index, self.visits, &mut self.goals);
         let mut by_segment = visit_filter
             .and(event_filter, block.segments())
             .by_segment(block);
-        if self.tallies.groups.can_omit_events() && !self.with_vitals && self.engagement.is_none() {
+        if self.tallies.groups.can_omit_events()
+            && !self.with_vitals
+            && self.engagement.is_none()
+            && self.batch_method(block).is_none()
+        {
             for (passes, segment) in by_segment.iter_mut().zip(block.segments()) {
                 let mut sets = EventSet::for_range(block_index as u32, segment.positions());
                 let lacks_group = |events| {

@@ -70,12 +70,12 @@ impl History {
         links: &UserLinks,
         source: &ScanSource<'_>,
     ) -> Result<(), ScanError> {
-        let count: usize = window.blocks.iter().map(|it| it.segment_count()).sum();
+        let count = window.segment_count();
         window.memory.grow(count * size_of::<ValueRef>())?;
         let _memory = source.reserve(count * size_of::<PersonSegment>())?;
         let (blocks, own_dictionary) = (window.blocks.clone(), window.blocks.len() as u32);
         let (mut dictionaries, mut pending, mut keys_to_insert) =
-            (Vec::new(), Vec::new(), Vec::new());
+            (Vec::new(), Vec::with_capacity(count), Vec::new());
         for (index, block) in blocks.iter().enumerate() {
             block
                 .unpack(&ColumnSet::default())
@@ -209,6 +209,11 @@ impl History {
         source: &ScanSource<'_>,
         mut each: impl FnMut(&PersonSegment, u32, Option<&str>),
     ) -> Result<(), ScanError> {
+        // Later visits change no number, unless a summary has counted them too.
+        let until_ms = segments
+            .iter()
+            .map(|it| it.run.0)
+            .fold(self.summarized_until_ms, i64::max);
         // The index has the same order.
         segments.sort_unstable_by_key(|it| it.person);
         for own in segments.chunk_by_mut(|one, other| one.person == other.person) {
@@ -231,7 +236,7 @@ impl History {
                 }
                 batch.push((first, own, start..visitors.len()));
             }
-            self.index.prefetch(&visitors);
+            self.index.prefetch(&visitors, until_ms);
             for (
                 &PersonSegment {
                     person, is_user, ..
@@ -244,6 +249,7 @@ impl History {
                     links,
                     is_user.then_some(person),
                     visitors.get(positions).unwrap_or_default(),
+                    until_ms,
                     &mut runs,
                 );
                 let Some((mut number, first_source)) = self.count_before(person, &runs) else {

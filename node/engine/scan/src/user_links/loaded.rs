@@ -37,6 +37,8 @@ pub(super) struct LoadedLinks {
     links: Vec<Link>,
     pub(super) table: LinkTable,
     pub(super) merged: MergedUsers,
+    /// Whether these are all links of the site.
+    pub(super) is_complete: bool,
     memory: Reservation,
 }
 
@@ -118,7 +120,7 @@ impl LinkSource<'_> {
         ))
     }
 
-    pub(super) fn load(
+    fn load(
         &self,
         lookup: Option<(&LinkIndex, &[u64], LinkReach)>,
     ) -> Result<LoadedLinks, ScanError> {
@@ -136,6 +138,16 @@ impl LinkSource<'_> {
             Some((index, ids, reach)) => index.for_each_link(ids, reach, self.rows, &mut add)?,
             None => self.view.for_each_link(self.rows, &mut add)?,
         }
+        self.resolve(links, lookup.is_none(), memory)
+    }
+
+    /// Builds the tables of some links. `memory` is their reservation so far.
+    pub(super) fn resolve(
+        &self,
+        mut links: Vec<Link>,
+        is_complete: bool,
+        memory: Reservation,
+    ) -> Result<LoadedLinks, ScanError> {
         remove_overridden(&mut links);
         links.shrink_to_fit();
         memory.resize(links.len() * LINK_BYTES)?;
@@ -148,6 +160,7 @@ impl LinkSource<'_> {
             links,
             table,
             merged,
+            is_complete,
             memory,
         })
     }

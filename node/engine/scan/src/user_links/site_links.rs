@@ -11,7 +11,7 @@ use std::{
     },
 };
 
-use ringtail_analytics::{LinkIndex, LinkReach, Summary, VisitorHistory};
+use ringtail_analytics::{Link, LinkIndex, LinkReach, Summary, VisitorHistory};
 use ringtail_proto::RowReader;
 
 use super::{
@@ -29,6 +29,10 @@ const LINKS_PER_LOOKUP: usize = 8;
 const LOOKUP_READ_BYTES: usize = 4_000;
 /// The number of summaries whose users are looked up together.
 const SUMMARIES_PER_BATCH: usize = 256;
+/// The number of parts in which all links are read. It must be a power of two.
+const KEY_RANGES: u64 = 8;
+/// The number of links between two checks of the limits.
+const LINKS_PER_CHECK: usize = 64;
 
 /// The number of lookups in a site's link index since all links were last loaded.
 #[derive(Debug)]
@@ -148,7 +152,12 @@ impl SiteLinks {
         let further = (found.reserved_bytes() / LINK_BYTES).saturating_sub(requested);
         count.lookups.fetch_add(further, Relaxed);
         source.count_read(further * LOOKUP_READ_BYTES)?;
-        Ok(Arc::new(found))
+        let found = Arc::new(found);
+        // The index is damaged, so each further lookup would read all links again.
+        if found.loaded.is_complete {
+            _ = self.all.set(Arc::clone(&found));
+        }
+        Ok(found)
     }
 
     /// Loads and returns all links if they fit.
@@ -216,16 +225,7 @@ fn load_all(source: &ScanSource<'_>) -> Result<Arc<UserLinks>, ScanError> {
             // A long query finishes loading even after a timeout, so that a retry finds the links in the cache.
             let must_finish =
                 source.limits.read_bytes_max.is_none() && matches!(version, LinksVersion::Since(_));
-            let links = LinkSource {
-                view: source.view,
-                rows: source.rows,
-                memory: &source
-                    .cache
-                    .memory
-                    .child(source.limits.read_bytes_max.unwrap_or(usize::MAX)),
-                is_cancelled: &|| (source.is_cancelled)() && !must_finish,
-            };
-            links.load(None)
+            read_all(source, &|| (source.is_cancelled)() && !must_finish)
         })?;
         with_changes(all, source)
     };
@@ -234,6 +234,50 @@ fn load_all(source: &ScanSource<'_>) -> Result<Arc<UserLinks>, ScanError> {
         None => Ok(load(LinksVersion::At(source.view.ledger_version()))?
             .expect("links of the view's own version have no changes")),
     }
+}
+
+/// Reads all links of a site on the query's threads.
+fn read_all(
+    source: &ScanSource<'_>,
+    is_cancelled: &(dyn Fn() -> bool + Sync),
+) -> Result<LoadedLinks, ScanError> {
+    let ScanSource { view, rows, .. } = *source;
+    let budget = source
+        .cache
+        .memory
+        .child(source.limits.read_bytes_max.unwrap_or(usize::MAX));
+    let (memory, step) = (budget.reservation(), u64::MAX / KEY_RANGES + 1);
+    let source = ScanSource {
+        is_cancelled,
+        read_bytes: 0.into(),
+        ..*source
+    };
+    let parts = source.map(
+        &Vec::from_iter((0..KEY_RANGES).map(|it| it * step)),
+        |&first| {
+            let mut links = Vec::new();
+            view.for_each_link_in(first..=first + (step - 1), rows, &mut |link| {
+                links.push(link);
+                if links.len().is_multiple_of(LINKS_PER_CHECK) {
+                    memory.grow(LINKS_PER_CHECK * size_of_val(&link))?;
+                    source.check()?;
+                }
+                Ok::<_, ScanError>(())
+            })?;
+            Ok(links)
+        },
+    )?;
+    let count = parts.iter().map(Vec::len).sum();
+    memory.resize(count * 2 * size_of::<Link>())?;
+    let mut links = Vec::with_capacity(count);
+    parts.into_iter().for_each(|part| links.extend(part));
+    LinkSource {
+        view,
+        rows,
+        memory: &budget,
+        is_cancelled,
+    }
+    .resolve(links, true, memory)
 }
 
 /// Adds the changes of a site to links that were read earlier. Returns `None` if those are no longer of use.

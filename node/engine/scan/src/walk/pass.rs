@@ -16,6 +16,7 @@ use crate::{
     fold::{ScanFold, Tallies},
     selection::Selections,
     site_visits::SiteVisits,
+    source::memory_bytes,
     whole_visits::{SegmentLocation, SegmentRef, for_each_visit},
     windows::Windows,
 };
@@ -68,13 +69,17 @@ impl Pass<'_> {
         let by_thread = source.on_threads(|| {
             let mut counters = Vec::from_iter(scans.iter().map(|scan| self.counter(scan)));
             windows.for_each(|plan| {
+                if let Some(selections) = &selections {
+                    let _memory = source.reserve(memory_bytes(&plan.blocks))?;
+                    plan.blocks.iter().try_for_each(|it| selections.apply(it))?;
+                }
                 let mut visits = SiteVisits::load(source, plan, own.people, None)?;
                 let mut ids_bytes_left = self.ids_bytes_until(visits.range.end, own);
                 for counter in std::mem::take(&mut counters)
                     .into_iter()
                     .take(remaining.load(Relaxed).min(1 + awaited()))
                 {
-                    let counter = match counter.count(source, &mut visits, selections.as_ref()) {
+                    let counter = match counter.count(source, &mut visits) {
                         counted if counters.is_empty() => counted?,
                         Ok(counter) if counter.ids_memory.bytes() <= ids_bytes_left => counter,
                         _ => break,
@@ -127,23 +132,13 @@ impl Pass<'_> {
 
 impl Counter<'_> {
     /// Adds the visits of a window.
-    fn count(
-        self,
-        source: &ScanSource<'_>,
-        visits: &mut SiteVisits,
-        selections: Option<&Selections<'_>>,
-    ) -> Result<Self, ScanError> {
+    fn count(self, source: &ScanSource<'_>, visits: &mut SiteVisits) -> Result<Self, ScanError> {
         visits.converter = self.scan.converter.cloned();
         let mut fold = ScanFold::resume(self.scan.query, visits, source.is_cancelled, self.tallies);
-        count_window(
-            &mut fold,
-            visits,
-            selections.filter(|_| self.scan.query.has_only_visit_fields()),
-            |tallies| {
-                source.check_rows(tallies.rows.len())?;
-                Ok(self.rows_memory.resize(tallies.rows_bytes())?)
-            },
-        )?;
+        count_window(&mut fold, visits, |tallies| {
+            source.check_rows(tallies.rows.len())?;
+            Ok(self.rows_memory.resize(tallies.rows_bytes())?)
+        })?;
         let mut tallies = fold.suspend();
         tallies
             .rows
@@ -155,7 +150,6 @@ impl Counter<'_> {
 fn count_window(
     fold: &mut ScanFold<'_>,
     visits: &SiteVisits,
-    selections: Option<&Selections<'_>>,
     check: impl Fn(&Tallies) -> Result<(), ScanError>,
 ) -> Result<(), ScanError> {
     let mut counted = 0;
@@ -167,16 +161,11 @@ fn count_window(
             Ok(())
         }
     };
-    let (mut partial, mut by_column) = (Vec::new(), Vec::new());
+    let (mut partial, mut batch) = (Vec::new(), Vec::new());
     for (index, block) in visits.blocks.iter().enumerate() {
         check(&fold.tallies)?;
         let passes = fold.prefilter(index)?;
-        if let Some(selections) = selections {
-            // A cancellation makes the prefilter wrong.
-            check(&fold.tallies)?;
-            selections.insert(block, &passes);
-        }
-        let can_count_by_column = fold.can_count_by_column(index as u32, block);
+        let method = fold.batch_method(block);
         let candidates = visits.candidates(index);
         let segments = block.segments().get(candidates.clone()).unwrap_or_default();
         let numbered = (candidates.start as u32..).zip(segments);
@@ -188,21 +177,32 @@ fn count_window(
             }
             if !is_whole {
                 partial.push((SegmentLocation::new(segment, index, number), passes));
-            } else if let Some(segment) =
-                SegmentRef::new(index as u32, block, number).filter(|it| visits.owns(&[*it]))
-            {
-                match passes {
-                    SegmentMatch::Yes if can_count_by_column && segment.segment.is_attended() => {
-                        by_column.push(segment)
-                    }
-                    SegmentMatch::Yes => fold.count_passing(segment),
-                    _ => fold.count(&[segment]),
-                }
-                check_sometimes(fold)?;
+                continue;
             }
+            let visit = SegmentRef {
+                block_index: index as u32,
+                block,
+                segment,
+                number,
+            };
+            if !visits.owns(&[visit]) {
+                continue;
+            }
+            match method.filter(|it| it.accepts(&visit, passes)) {
+                Some(method) => {
+                    batch.push(visit);
+                    if batch.len() == method.visits_max() {
+                        fold.count_batch(method, &mut batch);
+                    }
+                }
+                None if passes == SegmentMatch::Yes => fold.count_passing(visit),
+                None => fold.count(&[visit]),
+            }
+            check_sometimes(fold)?;
         }
-        fold.count_by_column(&by_column);
-        by_column.clear();
+        if let Some(method) = method {
+            fold.count_batch(method, &mut batch);
+        }
     }
     if partial
         .iter()

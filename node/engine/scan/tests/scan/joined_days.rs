@@ -23,7 +23,7 @@ fn by_pages(hours: [i64; 2]) -> ScanQuery {
 }
 
 /// Returns the result of a scan, and the size of the data that it has read.
-fn scan(
+pub fn scan(
     site: &TestSite,
     cache: &ScanCache,
     query: &ScanQuery,
@@ -161,68 +161,6 @@ fn the_hours_replace_a_damaged_or_missing_row_of_a_joined_day() {
                 );
             }
         }
-    }
-}
-
-#[test]
-fn scans_with_one_filter_share_the_visits_that_it_selects() {
-    // Only the first event has the source, and some visits cross an hour or midnight.
-    let hits = (0..400).flat_map(|number| {
-        let (visitor, start) = (1 + number as u64, MONDAY + number * 7 * MINUTE);
-        [
-            view(visitor, start, "/").via(&(number % 12).to_string()),
-            view(visitor, start + 20 * MINUTE, "/later"),
-        ]
-    });
-    let (mut site, cache) = (stored(30, hits.collect()), cache());
-    let from = |source: &'static str, by: &[Dimension]| {
-        let matcher = Matcher::new(move |it| it == source).with_key(source);
-        query(
-            Filter::Value(Field::Dimension(Dimension::Source), matcher),
-            by,
-            [0, 48],
-            Measure::WholeVisits,
-        )
-    };
-    let queries = [
-        // This scan also skips the visits without properties, which the others need.
-        (
-            ScanQuery {
-                group_by: vec![Field::PropertyName],
-                ..from("0", &[])
-            },
-            false,
-        ),
-        (from("0", &[]), false),
-        (from("0", &[Dimension::Country]), true),
-        (from("0", &[Dimension::ExitPage]), false),
-        (from("0", &[Dimension::Page]), false),
-        (
-            ScanQuery {
-                filter: Filter::All(vec![
-                    from("0", &[]).filter,
-                    Filter::Value(
-                        Field::Dimension(Dimension::Page),
-                        Matcher::new(|it| it == "/later"),
-                    ),
-                ]),
-                ..from("0", &[])
-            },
-            false,
-        ),
-        (from("1", &[Dimension::Country]), false),
-    ];
-    let expected = queries
-        .each_ref()
-        .map(|(query, _)| text(&run_query(&site, query, 1)));
-    site.join_days(usize::MAX);
-    for ((query, is_shared), expected) in queries.iter().zip(expected) {
-        let (found, read_bytes) = scan(&site, &cache, query, 64 << 20);
-        assert_eq!(
-            (text(&found), read_bytes == 0),
-            (expected, *is_shared),
-            "{query:?}"
-        );
     }
 }
 

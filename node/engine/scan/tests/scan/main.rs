@@ -7,6 +7,8 @@ mod joined_days;
 mod pass_groups;
 mod queries;
 mod range_versions;
+mod sales;
+mod selections;
 mod sources;
 #[allow(dead_code, reason = "the tests of ringtail-analytics use the rest")]
 #[path = "../../../analytics/tests/analytics/state/support/mod.rs"]

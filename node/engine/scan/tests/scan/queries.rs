@@ -292,6 +292,19 @@ fn hour_with_a_bot_gives_the_same_result_from_memory_and_the_store() {
 }
 
 #[test]
+fn a_filtered_report_by_page_states_the_events_that_it_cannot_see() {
+    let mut site = TestSite::with_settings(settings(30));
+    site.apply(&Vec::from_iter(
+        (0..1_010).map(|step| view(1, MONDAY + step, "/")),
+    ));
+    let result = run_query(&site, &query_by_page(is(PAGE, "/")), 1);
+    assert_eq!(
+        (result.rows[0].cell.events, result.unlisted_events),
+        (1_000, 10)
+    );
+}
+
+#[test]
 fn busy_hour_gives_the_same_result_from_memory_and_the_store() {
     let mut site = TestSite::with_settings(settings(30));
     site.apply(&busy_hour());

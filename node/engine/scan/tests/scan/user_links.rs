@@ -6,8 +6,8 @@ use ringtail_analytics::{LinkReach, block::key_of};
 use ringtail_scan::SiteLinks;
 
 use crate::{
-    sources::{cache, source},
-    support::{MONDAY, view},
+    sources::{cache, on_two_threads, source},
+    support::{HOUR, MONDAY, view},
     windows::stored,
 };
 
@@ -30,4 +30,30 @@ fn a_long_query_that_runs_out_of_time_leaves_the_links_for_the_next_one() {
         .of(&short, [1], LinkReach::Users)
         .unwrap();
     assert_eq!(links.user_at(1, (MONDAY, MONDAY)), Some(key_of(b"kim")));
+}
+
+#[test]
+fn several_threads_read_the_stored_and_the_unsaved_links() {
+    let login = |visitor: u64, time| {
+        let mut login = view(visitor, time, "/").with_user_id(&format!("customer-{visitor}"));
+        login.uses_extras = true;
+        login
+    };
+    let mut site = stored(30, (1..900).map(|it| login(it, MONDAY)).collect());
+    site.apply(&Vec::from_iter(
+        (900..1_000).map(|it| login(it, MONDAY + 400 * HOUR)),
+    ));
+    let (state, cache) = (site.state().view(), cache());
+    let mut source = source(&state, &site.rows, &cache);
+    source.run_on_threads = &on_two_threads;
+    let links = SiteLinks::open(&source)
+        .unwrap()
+        .of(&source, [], LinkReach::Users)
+        .unwrap();
+    for visitor in 1..1_000 {
+        assert_eq!(
+            links.user_at(visitor, (MONDAY, MONDAY)),
+            Some(key_of(format!("customer-{visitor}").as_bytes()))
+        );
+    }
 }

@@ -8,14 +8,15 @@ use bytes::Bytes;
 use ringtail_proto::{HourStart, Text};
 use serde::de::DeserializeOwned;
 
-use super::layout::{
-    DESCRIPTION_SECTIONS, Header, PartialRun, Section, StoredTexts, decode_flags, section_of,
+use super::{
+    layout::{DESCRIPTION_SECTIONS, Header, Section, StoredTexts, section_of},
+    segments::SegmentColumns,
 };
 use crate::{
     RowError, ValueId,
-    block::{BlockSegment, BlockValues, ColumnSet, Details, VisitBlock, visit_block::NO_ORIGIN},
+    block::{BlockValues, ColumnSet, Details, VisitBlock},
     rows::{
-        columns::{ColumnReader, PackedColumn, decode_id},
+        columns::PackedColumn,
         dense_columns::expand,
         error::damaged,
         event_columns::EventColumn,
@@ -28,10 +29,9 @@ use crate::{
 /// The compressed sections of a block.
 #[derive(Clone, Debug)]
 pub(in crate::block) struct JoinedRow {
-    sections: Sections,
-    header: Header,
-    /// `None` if the block has only some of the row's segments.
-    pub(in crate::block) checksum: Option<u64>,
+    pub(super) sections: Sections,
+    pub(super) header: Header,
+    pub(in crate::block) checksum: u64,
 }
 
 /// The dictionary of joined hours. The details and the pages are decompressed together with their columns.
@@ -99,13 +99,16 @@ pub(super) fn decode(
         joined: Some(JoinedRow {
             sections,
             header,
-            checksum: Some(checksum),
+            checksum,
         }),
         ..VisitBlock::default()
     })
 }
 
-fn read<T: DeserializeOwned>(sections: &Sections, section: Section) -> Result<T, RowError> {
+pub(super) fn read<T: DeserializeOwned>(
+    sections: &Sections,
+    section: Section,
+) -> Result<T, RowError> {
     postcard::from_bytes(&sections.unpack(section as usize)?).map_err(damaged)
 }
 
@@ -141,7 +144,9 @@ impl JoinedRow {
         needed: &ColumnSet,
     ) -> Result<(), RowError> {
         fill(&block.unlisted, || read(&self.sections, Section::Unlisted))?;
-        fill(&block.segments, || self.segments())?;
+        fill(&block.segments, || {
+            SegmentColumns::read(self)?.decode(|_| true, self.segment_count())
+        })?;
         if needed.with_values {
             fill(&block.values, || self.attribute_values())?;
         }
@@ -182,7 +187,7 @@ impl JoinedRow {
         ))
     }
 
-    fn attribute_values(&self) -> Result<BlockValues, RowError> {
+    pub(super) fn attribute_values(&self) -> Result<BlockValues, RowError> {
         let (Texts { text, ends, .. }, (clients, geos, acquisitions)) =
             self.values(Section::AttributeValues)?;
         Ok(BlockValues::Joined(Box::new(JoinedDictionary {
@@ -197,133 +202,5 @@ impl JoinedRow {
             details: OnceLock::new(),
             pages: OnceLock::new(),
         })))
-    }
-
-    fn columns<const N: usize>(&self, section: Section) -> Result<[Vec<u32>; N], RowError> {
-        let (bytes, mut columns) = (
-            self.sections.unpack(section as usize)?,
-            [const { Vec::new() }; N],
-        );
-        let mut reader = ColumnReader::new(&bytes, self.segment_count());
-        for column in &mut columns {
-            *column = reader.next()?;
-        }
-        Ok(columns)
-    }
-
-    fn segments(&self) -> Result<Vec<BlockSegment>, RowError> {
-        let visitors = self.sections.unpack(Section::Visitors as usize)?;
-        let [firsts, durations] = self.columns(Section::Times)?;
-        let [clients, geos, acquisitions, listed] = self.columns(Section::Attributes)?;
-        let [origins, flags] = self.columns(Section::Origins)?;
-        let (mut segments, mut events) = (Vec::with_capacity(firsts.len()), 0);
-        for &(hour_ms, count) in &self.header.hours {
-            let numbers = segments.len()..segments.len() + count as usize;
-            let visitors = visitors
-                .as_chunks()
-                .0
-                .get(numbers.clone())
-                .ok_or(RowError::Truncated)?;
-            segments.extend(numbers.zip(visitors).map(|(number, visitor)| {
-                let at = |column: &[u32]| column.get(number).copied().unwrap_or_default();
-                let (first, last) = (at(&firsts), at(&firsts) + at(&durations));
-                let (attendance, knows) = decode_flags(at(&flags));
-                events += at(&listed);
-                BlockSegment {
-                    hour: HourStart(hour_ms),
-                    visitor: u64::from_le_bytes(*visitor),
-                    run: (hour_ms + i64::from(first), hour_ms + i64::from(last)),
-                    first,
-                    last,
-                    origin: at(&origins)
-                        .checked_sub(1)
-                        .map_or(NO_ORIGIN, |since_first| first + since_first),
-                    client: decode_id(at(&clients)),
-                    geo: decode_id(at(&geos)),
-                    acquisition: decode_id(at(&acquisitions)),
-                    events: (events - at(&listed), events),
-                    attendance,
-                    knows,
-                }
-            }));
-        }
-        for (number, before_ms, after_ms) in
-            read::<Vec<PartialRun>>(&self.sections, Section::PartialRuns)?
-        {
-            let run = &mut segments
-                .get_mut(number as usize)
-                .ok_or(RowError::Truncated)?
-                .run;
-            *run = (run.0 - before_ms, run.1 + after_ms);
-        }
-        Ok(segments)
-    }
-}
-
-impl VisitBlock {
-    /// Returns a joined block with only the segments of its [selection](Self::select), given the position of each one's first event.
-    #[must_use]
-    pub fn narrowed(&self, selection: &Self, first_events: &[u32]) -> Option<Self> {
-        let segments = selection
-            .segments()
-            .iter()
-            .zip(first_events)
-            .map(|(it, &first)| BlockSegment {
-                events: (first, first + it.positions().len() as u32),
-                ..*it
-            });
-        Some(Self {
-            joined: Some(JoinedRow {
-                checksum: None,
-                ..self.joined.clone()?
-            }),
-            hour: self.hour,
-            last_hour: self.last_hour,
-            run_span: self.run_span,
-            events: self.events,
-            segments: Vec::from_iter(segments).into(),
-            unlisted: selection.unlisted.clone(),
-            ..Self::default()
-        })
-    }
-
-    /// Returns a block with some segments of a decompressed joined block, given their indexes in order. It has only the kinds of
-    /// their events, and the dictionary of their attributes.
-    #[must_use]
-    pub fn select(&self, numbers: &[u32]) -> Option<Self> {
-        let BlockValues::Joined(values) = self.values()? else {
-            return None;
-        };
-        let (mut segments, mut kinds, mut unlisted) =
-            (Vec::with_capacity(numbers.len()), Vec::new(), Vec::new());
-        for (new, &number) in (0..).zip(numbers) {
-            let (segment, first) = (self.segments().get(number as usize)?, kinds.len() as u32);
-            kinds.extend(self.kinds(segment).iter().map(|kind| u32::from(*kind)));
-            segments.push(BlockSegment {
-                events: (first, kinds.len() as u32),
-                ..*segment
-            });
-            unlisted.extend(self.unlisted(number).map(|it| (new, it.clone())));
-        }
-        // The strings are copied, because they can share their memory with the whole row.
-        let attributes = PackedValues {
-            text: values.attributes.text.as_str().into(),
-            ..values.attributes.clone()
-        };
-        let block = Self {
-            hour: self.hour,
-            last_hour: self.last_hour,
-            run_span: self.run_span,
-            events: kinds.len(),
-            values: BlockValues::FromRow(attributes).into(),
-            segments: segments.into(),
-            unlisted: unlisted.into(),
-            ..Self::default()
-        };
-        block
-            .columns
-            .get(EventColumn::Kind as usize)?
-            .get_or_init(|| PackedColumn::from_numbers(&kinds));
-        Some(block)
     }
 }

@@ -1,16 +1,22 @@
 //! Numbers the entry pages of visits and the combinations of their profiles.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use hashbrown::HashMap;
-use ringtail_analytics::{Dimension, block::TextTable};
+use ringtail_analytics::{
+    Dimension,
+    block::{Attribute, TextTable, VisitBlock},
+};
 
 use super::{
     super::{analyzer::Analyzer, labels::Labels, visit::Visit, window::Window},
     facets::{Facets, PROFILES, Profile},
 };
 use crate::{
-    Field, Filter, field::Attribute, goals::GoalMatcher, groups::Groups, refs::EventRef,
+    Field, Filter,
+    goals::GoalMatcher,
+    groups::Groups,
+    refs::{EventRef, ValueRef},
     value_cache::ValueCache,
 };
 
@@ -55,11 +61,8 @@ impl<'a> SharedLabels<'a> {
 pub(super) struct VisitLabeler<'a> {
     shared: &'a SharedLabels<'a>,
     profiles: [ProfileLabeler; 3],
-    /// The entry pages, once for each block, and their indexes.
-    pages: Vec<&'a str>,
-    page_indexes: ValueCache<u32>,
-    /// The profiles and the index of the page of each visit.
-    visits: Vec<([u32; 3], u32)>,
+    /// The profiles and the entry page of each visit.
+    visits: Vec<([u32; 3], ValueRef)>,
 }
 
 impl<'a> VisitLabeler<'a> {
@@ -68,33 +71,27 @@ impl<'a> VisitLabeler<'a> {
         Self {
             shared,
             profiles: std::array::from_fn(|index| ProfileLabeler::new(window, index)),
-            pages: Vec::new(),
-            page_indexes: ValueCache::default(),
-            visits: Vec::new(),
+            visits: Vec::with_capacity(window.visits.segment_count()),
         }
     }
 
     #[inline]
-    pub(super) fn add(&mut self, visit: &Visit<'_, 'a>) {
+    pub(super) fn add(&mut self, visit: &Visit<'_, '_>) {
         let ([source, client, country], labels) = (&mut self.profiles, &self.shared.profiles);
         let profiles = [
             source.label(visit, labels),
             client.label(visit, labels),
             country.label(visit, labels),
         ];
-        let page = visit.attributes.entry.page;
-        let page = self.page_indexes.get_or_insert_with(page, || {
-            self.pages.push(
-                page.values(visit.blocks())
-                    .map_or("", |values| values.text(page.id)),
-            );
-            self.pages.len() as u32 - 1
-        });
-        self.visits.push((profiles, page));
+        self.visits.push((profiles, visit.attributes.entry.page));
     }
 
     /// Returns the numbers of the combination and of the page of each added visit.
-    pub(super) fn finish(self) -> Vec<(u32, u32)> {
+    pub(super) fn finish(self, blocks: &[Arc<VisitBlock>]) -> Vec<(u32, u32)> {
+        let mut page_numbers = ValueCache::default();
+        for (_, page) in &self.visits {
+            page_numbers.get_or_insert_with(*page, || 0);
+        }
         let (combinations, pages) = &mut *self
             .shared
             .numbers
@@ -104,15 +101,15 @@ impl<'a> VisitLabeler<'a> {
             combinations * COMBINATION_BYTES + pages.iter().len() * PAGE_BYTES + 2 * pages.bytes()
         };
         let bytes_before = bytes(combinations.len(), pages);
-        let page_numbers = Vec::from_iter(self.pages.iter().map(|page| pages.intern(page)));
+        // In this order, the dictionaries are read sequentially.
+        for (page, number) in page_numbers.iter_mut() {
+            *number = pages.intern(page.values(blocks).map_or("", |it| it.text(page.id)));
+        }
         let numbers = Vec::from_iter(self.visits.iter().map(|(profiles, page)| {
             let next = combinations.len() as u32;
             (
                 *combinations.entry(*profiles).or_insert(next),
-                page_numbers
-                    .get(*page as usize)
-                    .copied()
-                    .unwrap_or_default(),
+                page_numbers.get_or_insert_with(*page, || 0),
             )
         }));
         self.shared

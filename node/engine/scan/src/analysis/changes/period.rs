@@ -138,7 +138,7 @@ impl PeriodVisits {
                     list: Vec::new(),
                     recent: [0; 256],
                 },
-                Vec::new(),
+                Vec::with_capacity(window.visits.segment_count()),
             );
             // A visit counts only in the first range that it overlaps.
             let earlier = period
@@ -183,8 +183,10 @@ impl PeriodVisits {
             let first_outcome = all.len() as u32;
             all.append(&mut outcomes.list);
             drop(all);
-            let records = visits.iter().zip(labeler.finish()).map(
-                |(&(visitor, order, outcome), (combination, page))| {
+            let records = visits
+                .iter()
+                .zip(labeler.finish(&window.visits.blocks))
+                .map(|(&(visitor, order, outcome), (combination, page))| {
                     (
                         visitor,
                         order,
@@ -194,8 +196,7 @@ impl PeriodVisits {
                             outcome: first_outcome + outcome,
                         },
                     )
-                },
-            );
+                });
             for ((bin, memory), records) in bins
                 .iter()
                 .zip(by_bin(records))
@@ -328,9 +329,11 @@ fn by_bin(records: impl Iterator<Item = Record> + Clone) -> [Vec<Record>; BINS] 
 }
 
 fn by_visitor(mut records: Vec<Record>) -> Vec<StoredVisit> {
-    records.sort_unstable_by_key(|(visitor, order, _)| {
-        u128::from(*visitor) << 64 | u128::from(*order)
-    });
+    // Two sorts by short keys are faster than one by both.
+    records.sort_unstable_by_key(|(visitor, ..)| *visitor);
+    for own in records.chunk_by_mut(|one, other| one.0 == other.0) {
+        own.sort_unstable_by_key(|(_, order, _)| *order);
+    }
     let mut previous = None;
     let visits = records.iter().map(|&(visitor, _, visit)| StoredVisit {
         outcome: visit.outcome
