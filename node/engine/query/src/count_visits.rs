@@ -30,6 +30,8 @@ use crate::{
 const FAST_EVENTS_MAX: u64 = 1_500_000;
 /// A scan with more conditions shares no pass, because it would delay the others.
 const SHARING_CONDITIONS_MAX: usize = 8;
+/// A filter on attributes is assumed to divide the events to count by this factor, so more scans with one can share a pass.
+const ATTRIBUTE_FILTER_REDUCTION: u64 = 3;
 /// Up to this multiple of the events that are counted exactly, a report scans visits if its sums lack values or precision.
 const SCANNED_EVENTS_FACTOR: u64 = 20;
 
@@ -80,12 +82,17 @@ impl VisitCounter<'_> {
             }
             let has_sums =
                 self.prefers_sums(plan, events) && span.range.is_hour_aligned(self.source.zone());
+            let reduction = if plan.filters.tests_field(&Field::is_attribute) {
+                ATTRIBUTE_FILTER_REDUCTION
+            } else {
+                1
+            };
             // Short scans share the cached blocks instead of a pass.
             let period = (self.attempt == Attempt::Slow
                 && plan.filters.to_filter().conditions() <= SHARING_CONDITIONS_MAX)
                 .then_some(SharedPeriod {
                     start: span.range.start,
-                    events,
+                    events: events / reduction,
                 });
             let permit = self.enter_lane(period)?;
             self.count_uncached(
