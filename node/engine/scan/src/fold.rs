@@ -95,6 +95,8 @@ pub(crate) struct ScanFold<'a> {
     with_users: bool,
     with_marks: bool,
     with_vitals: bool,
+    /// A long step calls this regularly, because a large scan pauses in it while small queries run.
+    is_cancelled: &'a dyn Fn() -> bool,
     visits: &'a SiteVisits,
     converter: Option<&'a RevenueConverter>,
     visit_metrics: Option<VisitMetricOptions>,
@@ -149,6 +151,7 @@ impl<'a> ScanFold<'a> {
             with_users: query.has_measure(Measure::Users),
             with_marks: query.has_measure(Measure::OrderMarks),
             with_vitals: query.has_measure(Measure::WebVitals),
+            is_cancelled,
             visits,
             converter: visits.converter.as_deref(),
             visit_metrics: VisitMetricOptions::for_query(query),

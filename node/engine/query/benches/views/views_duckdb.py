@@ -20,10 +20,10 @@ import duckdb
 
 COLUMNS = "{'time': 'BIGINT', 'visitor': 'UBIGINT', 'user_id': 'TEXT', 'name': 'TEXT', 'page': 'TEXT', 'device': 'TEXT', 'items': 'TEXT'}"
 PEOPLE = """with links as (select visitor, hash(min(user_id)) as person from events where user_id is not null group by 1),
-    of_people as (select coalesce(person, visitor) as person, time, name from period left join links using (visitor))"""
+    of_people as (select coalesce(person, visitor) as person, time, name from since_first left join links using (visitor))"""
 QUERIES = {
     "phones": "select count(distinct visitor) from period where device = 'Mobile'",
-    "users": f"{PEOPLE} select count(distinct person) from of_people",
+    "users": f"{PEOPLE} select count(distinct person) from of_people where time < getvariable('end_ms')",
     # This counts devices instead of people, so its number is not compared.
     "new": "select count(*) from (select min(time) as first from events group by visitor) where first >= getvariable('first_ms') and first < getvariable('end_ms')",
     "new_people": """with links as (select visitor, hash(min(user_id)) as person from events where user_id is not null group by 1)
@@ -32,10 +32,10 @@ QUERIES = {
     "products": """select sum(split_part(item, '=', 2)::int) from (select unnest(split(items, '|')) as item from period where items is not null)
         group by split_part(item, '=', 1) order by 1 desc limit 10""",
     "pages": "select count(distinct visitor) from period group by page order by 1 desc limit 10",
-    # Each event takes the latest start of an attempt that has reached the step before it.
+    # Each event takes the latest start of an attempt that has reached the step before it. An attempt can end after the period.
     "funnel": f"""{PEOPLE},
         first as (select person, time, name, max(time) filter (name = 'view_item') over earlier as viewed from of_people
-            where name <> 'pageview' window earlier as (partition by person order by time)),
+            where name <> 'pageview' and (name <> 'view_item' or time < getvariable('end_ms')) window earlier as (partition by person order by time)),
         second as (select *, max(viewed) filter (name = 'add_to_cart') over earlier as added from first
             window earlier as (partition by person order by time))
         select count(distinct person) filter (name = 'view_item'),
@@ -53,7 +53,8 @@ def main(parquet: str, first_ms: int, end_ms: int) -> None:
     connection.execute(f"set variable first_ms = {first_ms}")
     connection.execute(f"set variable end_ms = {end_ms}")
     connection.execute(f"create view events as select * from '{parquet}'")
-    connection.execute(f"create view period as select * from events where time >= {first_ms} and time < {end_ms}")
+    connection.execute(f"create view since_first as select * from events where time >= {first_ms}")
+    connection.execute(f"create view period as select * from since_first where time < {end_ms}")
     found = {}
     for name, query in QUERIES.items():
         cpu, wall = time.process_time(), time.monotonic()

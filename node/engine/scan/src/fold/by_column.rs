@@ -15,6 +15,8 @@ use crate::{
 
 /// Marks a value that no counted event has.
 const UNUSED: u32 = u32::MAX;
+/// The number of visits, values or events between two calls that let a large scan pause.
+const STEPS_PER_POLL: usize = 1_024;
 
 /// An event that matches the filter and is not an engagement event.
 #[derive(Clone, Copy)]
@@ -88,12 +90,17 @@ impl ScanFold<'_> {
             let Some(bucket) = bucket else {
                 continue;
             };
-            let (visitors, events) = counted_events(own, column, &matching, &mut event_positions);
+            let (visitors, events) = counted_events(
+                own,
+                column,
+                &matching,
+                &mut event_positions,
+                self.is_cancelled,
+            );
             let rows = self.rows_of_values(block_index, bucket, &event_positions);
             self.tallies.rows.count_in_rows(
                 &visitors,
-                events
-                    .iter()
+                polling(&events, self.is_cancelled)
                     .map(|it| (it.visit, rows.of(it.value), it.is_pageview)),
             );
         }
@@ -101,7 +108,7 @@ impl ScanFold<'_> {
         if self.engagement.is_some()
             && (has_samples(EventColumn::Engaged) || has_samples(EventColumn::Scroll))
         {
-            for segments in visits.chunks(1) {
+            for segments in polling(visits, self.is_cancelled).map(std::slice::from_ref) {
                 if let Some(visit) = VisitRef::from_segments(segments) {
                     self.find_passing(&visit, segments, true);
                     self.count_engagement(&visit, segments, None);
@@ -119,7 +126,7 @@ impl ScanFold<'_> {
         let has_one_group = groups.column(block, self.blocks).is_some();
         let (mut rows, mut starts) = (Vec::new(), Vec::with_capacity(event_positions.len() + 1));
         starts.push(0);
-        for (value, &position) in (0..).zip(event_positions) {
+        for (value, &position) in (0..).zip(polling(event_positions, self.is_cancelled)) {
             if position != UNUSED {
                 let own = if has_one_group {
                     single_group(groups.for_value(block, value, self.blocks))
@@ -143,17 +150,28 @@ impl ScanFold<'_> {
     }
 }
 
+/// Iterates over all items, and regularly calls `is_cancelled`. The pass acts on a cancellation after the batch.
+fn polling<'a, T>(items: &'a [T], is_cancelled: &dyn Fn() -> bool) -> impl Iterator<Item = &'a T> {
+    items.iter().zip(1_usize..).map(move |(item, count)| {
+        if count.is_multiple_of(STEPS_PER_POLL) {
+            is_cancelled();
+        }
+        item
+    })
+}
+
 /// Returns the visitors and the counted events of some visits. For each value, it sets `event_positions` to the position of such an event or to [`UNUSED`].
 fn counted_events(
     visits: &[SegmentRef<'_>],
     column: &PackedColumn,
     matching: &[EventSet],
     event_positions: &mut [u32],
+    is_cancelled: &dyn Fn() -> bool,
 ) -> (Vec<u64>, Vec<CountedEvent>) {
     event_positions.fill(UNUSED);
     let mut visitors = Vec::with_capacity(visits.len());
     let mut events = Vec::with_capacity(visits.iter().map(|it| it.segment.positions().len()).sum());
-    for (visit, SegmentRef { block, segment, .. }) in (0..).zip(visits) {
+    for (visit, SegmentRef { block, segment, .. }) in (0..).zip(polling(visits, is_cancelled)) {
         visitors.push(segment.visitor);
         let values = segment.positions().zip(column.numbers(segment.positions()));
         for ((position, value), &kind) in values.zip(block.kinds(segment)) {
