@@ -56,8 +56,10 @@ const LAST_HOUR: i64 = 20;
 /// The metrics that are null in a row in which no visit began.
 const VISIT_MEANS: [&str; 3] = ["bounce_rate", "visit_duration", "views_per_visit"];
 /// Integer metrics and yen are rounded to whole numbers, other values to two decimals.
-const INTEGER_TOLERANCE: f64 = 0.5 + 1e-6;
-const DECIMAL_TOLERANCE: f64 = 0.005 + 1e-6;
+const INTEGER_TOLERANCE: f64 = 0.5 + SUM_ERROR_MAX;
+const DECIMAL_TOLERANCE: f64 = 0.005 + SUM_ERROR_MAX;
+/// Attribution rounds each share of an order to millionths, so a sum near a tie can be rounded in the other direction.
+const SUM_ERROR_MAX: f64 = 1e-4;
 
 #[tokio::test]
 async fn query_results_match_sql_over_the_raw_events() {

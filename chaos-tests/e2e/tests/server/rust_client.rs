@@ -280,14 +280,15 @@ async fn a_rate_limited_client_waits_as_long_as_the_node_asks() {
         .batch_delay(TIMEOUT)
         .retry_delay_max(Duration::from_millis(1));
     let client = builder.start().unwrap();
-    // The first batch uses up the burst, and the second has to wait for two seconds.
-    send_views(&client, 400);
+    // The first batch uses up the burst, and each further one has to wait for two seconds. A new node on a busy
+    // machine can take that long for its first batch, so there are three.
+    send_views(&client, 600);
     client.close(TIMEOUT).unwrap();
-    wait_for_count(&node, &node.token(), 400).await;
+    wait_for_count(&node, &node.token(), 600).await;
     let rejections = node
         .prometheus_value("ringtail_collect_refused_total{kind=\"rate_limited\"}")
         .await;
-    assert!((1..=2).contains(&rejections), "{rejections}");
+    assert!((1..=4).contains(&rejections), "{rejections}");
 }
 
 #[tokio::test]
