@@ -56,10 +56,8 @@ const LAST_HOUR: i64 = 20;
 /// The metrics that are null in a row in which no visit began.
 const VISIT_MEANS: [&str; 3] = ["bounce_rate", "visit_duration", "views_per_visit"];
 /// Integer metrics and yen are rounded to whole numbers, other values to two decimals.
-const INTEGER_TOLERANCE: f64 = 0.5 + SUM_ERROR_MAX;
-const DECIMAL_TOLERANCE: f64 = 0.005 + SUM_ERROR_MAX;
-/// Attribution rounds each share of an order to millionths, so a sum near a tie can be rounded in the other direction.
-const SUM_ERROR_MAX: f64 = 1e-4;
+const INTEGER_TOLERANCE: f64 = 0.5 + 1e-6;
+const DECIMAL_TOLERANCE: f64 = 0.005 + 1e-6;
 
 #[tokio::test]
 async fn query_results_match_sql_over_the_raw_events() {
@@ -414,7 +412,7 @@ fn differences(metrics: &[&str], found: &Rows, expected: &Rows) -> Vec<String> {
             let is_wrong_null = VISIT_MEANS.contains(metric)
                 && key != "[]"
                 && found.is_null() != expected.is_null();
-            if is_wrong_null || !is_equal(metric, found, expected) {
+            if is_wrong_null || !is_equal(metric, found, expected, 0.0) {
                 differences.push(format!("{key} {metric}: {found}, not {expected}"));
             }
         }
@@ -426,9 +424,9 @@ fn differences(metrics: &[&str], found: &Rows, expected: &Rows) -> Vec<String> {
 }
 
 /// Returns whether `found` equals `expected` after rounding.
-fn is_equal(metric: &str, found: &Value, expected: &Value) -> bool {
+fn is_equal(metric: &str, found: &Value, expected: &Value, error_max: f64) -> bool {
     let near = |found: Option<f64>, expected: &Value, distance: f64| {
-        (found.unwrap_or(0.0) - expected.as_f64().unwrap_or(0.0)).abs() <= distance
+        (found.unwrap_or(0.0) - expected.as_f64().unwrap_or(0.0)).abs() <= distance + error_max
     };
     match metric {
         "total_revenue"

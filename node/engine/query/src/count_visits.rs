@@ -30,7 +30,7 @@ use crate::{
 const FAST_EVENTS_MAX: u64 = 1_500_000;
 /// A scan with more conditions shares no pass, because it would delay the others.
 const SHARING_CONDITIONS_MAX: usize = 8;
-/// A filter on attributes is assumed to divide the events to count by this factor, so more scans with one can share a pass.
+/// The assumed factor by which a filter on attributes reduces the number of counted events. It lets more filtered scans share a pass.
 const ATTRIBUTE_FILTER_REDUCTION: u64 = 3;
 /// Up to this multiple of the events that are counted exactly, a report scans visits if its sums lack values or precision.
 const SCANNED_EVENTS_FACTOR: u64 = 20;

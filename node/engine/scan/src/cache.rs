@@ -115,7 +115,7 @@ fn weighted_cache<K: Eq + std::hash::Hash, V>(bytes_max: usize) -> WeightedCache
 }
 
 impl DerivedKey {
-    /// Returns how long the value stays without a use, relative to others. Values that take long to compute for their size stay longer.
+    /// Returns the factor by which the value's age is divided when values are chosen for eviction. Values that take long to compute for their size stay longer.
     const fn relative_lifetime(&self) -> u64 {
         match self {
             Self::Sales(..) | Self::Selection(..) | Self::Excerpt(..) => 1,

@@ -95,7 +95,7 @@ pub(crate) struct ScanFold<'a> {
     with_users: bool,
     with_marks: bool,
     with_vitals: bool,
-    /// A long step calls this regularly, because a large scan pauses in it while small queries run.
+    /// Long loops must call this function regularly, because it also pauses a large scan while small queries run.
     is_cancelled: &'a dyn Fn() -> bool,
     visits: &'a SiteVisits,
     converter: Option<&'a RevenueConverter>,

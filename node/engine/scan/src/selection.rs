@@ -100,7 +100,8 @@ impl<'a> Selections<'a> {
         }
     }
 
-    /// Removes the visits that cannot match from a block of this pass, if they are most of its visits, and caches the rest.
+    /// Reduces a block of this pass to the visits that can match, and caches them. It keeps the whole block if more than one in
+    /// [`REDUCTION_MIN`] segments match.
     pub(crate) fn apply(&self, block: &Arc<VisitBlock>) -> Result<(), ScanError> {
         let Some(checksum) = block.joined_checksum() else {
             return Ok(());

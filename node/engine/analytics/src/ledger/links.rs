@@ -90,7 +90,8 @@ impl SiteView {
         self.for_each_link_in(u64::MIN..=u64::MAX, rows, each)
     }
 
-    /// Like [`Self::for_each_link`], for the rows with some keys. The keys are hashes, so equal ranges have similar numbers of links.
+    /// Like [`Self::for_each_link`], but reads only the rows whose keys are in `keys`. The keys are hashes, so ranges of equal length
+    /// have similar numbers of links.
     ///
     /// # Errors
     /// Fails if a row cannot be read, or if `each` fails.

@@ -130,7 +130,7 @@ pub(crate) fn unpack_values(bytes: &[u8]) -> Result<(StoredDictionary, Remainder
     Ok((dictionary, remainder_counts))
 }
 
-/// Decodes a dictionary for folding the selected hits. Its values keep their ids, and its details keep only what the fold reads.
+/// Decodes a dictionary, and omits the event details that a fold over `selection` does not read. The ids of the values do not change.
 pub(crate) fn unpack_for_fold(
     bytes: &[u8],
     selection: HitSelection,

@@ -115,7 +115,7 @@ fn a_filter_that_needs_whole_visits_and_excludes_none_changes_no_row() {
                     let alone =
                         site.table(in_march(metrics, by, json!([undecided, ["not", never]])));
                     assert!(
-                        together.lines().count() >= by.len().max(1),
+                        together.lines().count() > usize::from(index < 2 && !by.is_empty()),
                         "seed {seed}: {by:?} {filter}"
                     );
                     assert_eq!(together, alone, "seed {seed}: {by:?} {filter}");

@@ -265,6 +265,31 @@ fn a_person_whose_run_began_the_day_before_is_not_in_the_cohort_of_its_second_vi
     assert_eq!(["2026-03-02", "2026-03-03"].map(people), [1, 0]);
 }
 
+#[test]
+fn a_cohort_has_the_orders_that_a_server_sent_before_the_first_visit() {
+    let on_day = |day: u64| hit(START, 1, "/").with_lasting_id().later(day * 86_400);
+    let order = |day| {
+        on_day(day)
+            .named("purchase")
+            .with_revenue("EUR", 1_000_000)
+            .without_browser()
+            .passive()
+            .with_order_records()
+    };
+    let site = stored(
+        [
+            order(0),
+            order(1),
+            order(9),
+            on_day(20).with_order_records(),
+        ]
+        .into_iter(),
+    );
+    let period = json!({"date_range": ["2026-03-20", "2026-03-25"]});
+    let total = &site.analysis(AnalysisKind::Retention, period)["total"];
+    assert_eq!([&total["people"], &total["purchases"]], [1, 3]);
+}
+
 /// Returns 3,000 visitors from two sources. Every tenth signs up and pays, and is from the first source.
 fn sign_ups() -> TestSite {
     stored((0..3_000).map(|number| {

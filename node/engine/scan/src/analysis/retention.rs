@@ -164,25 +164,30 @@ impl Analyzer<'_> {
         if people.is_empty() || earlier.is_empty() {
             return Ok(windows);
         }
+        let mut purchase_times = vec![earlier];
         if !query.is_by_order || query.groups_by_first_visit {
-            windows.push(self.read_first_visits(&mut people, query, labels)?);
+            let (first_visits, runs) = self.read_first_visits(&mut people, query, labels)?;
+            windows.push(first_visits);
+            if !query.is_by_order {
+                purchase_times = join_nearby(runs, query.period.start);
+            }
         }
         if !people.is_empty() {
-            windows.extend(self.read_as(BlockForm::Sales, &[earlier], |window| {
+            windows.extend(self.read_as(BlockForm::Sales, &purchase_times, |window| {
                 read_window(window, query, labels, Some(&people), bins)
             })?);
         }
         Ok(windows)
     }
 
-    /// Returns a record for the first visit of each person who came before the period. It removes the people whose
-    /// earlier purchases cannot matter.
+    /// Returns a record for the first visit of each person who came before the period, and the time ranges of the earlier runs
+    /// of people without such a visit. It removes the people whose earlier purchases cannot matter.
     fn read_first_visits(
         &self,
         people: &mut IdSet<u64>,
         query: &CohortQuery<'_>,
         labels: &Labels<'_, String>,
-    ) -> Result<WindowRecords<CohortVisit>, ScanError> {
+    ) -> Result<(WindowRecords<CohortVisit>, Vec<Range<i64>>), ScanError> {
         let links = self.links_of(people.iter().copied(), LinkReach::Devices)?;
         let zone = self.source.scan.view.zone();
         let index = VisitIndex::load(self.source.scan, |filter| {
@@ -195,29 +200,32 @@ impl Analyzer<'_> {
             .grouping
             .as_ref()
             .filter(|_| query.groups_by_first_visit);
-        let (mut records, mut visits) = (WindowRecords::new(), Vec::new());
+        let (mut records, mut visits, mut runs) = (WindowRecords::new(), Vec::new(), Vec::new());
         people.retain(|&person| {
-            let (mut first, mut may_have_bought) = (None, query.is_by_order);
+            let (mut first, runs_len_before) = (None, runs.len());
             for visitor in links.visitors_of(person).chain([person]) {
-                index.find_visits(&[visitor], i64::MAX, &mut visits);
+                index.find_visits(&[visitor], query.period.start, &mut visits);
                 for &(visit, source) in &visits {
                     let run = visit.run();
                     let first_visit_end_ms = || zone.hour_of(UnixMillis(run.0)).0 + DAY_MS;
                     if run.1 >= query.period.start && first_visit_end_ms() > query.period.start {
                         continue;
                     }
-                    may_have_bought = true;
-                    let is_own = links.user_at(visitor, run).unwrap_or(visitor) == person
-                        || links.users_during(visitor, run).any(|user| user == person);
+                    runs.push(run.0..run.1 + 1);
+                    let is_own = || {
+                        links.user_at(visitor, run).unwrap_or(visitor) == person
+                            || links.users_during(visitor, run).any(|user| user == person)
+                    };
                     let found = (run.0, visitor, visit.continues_run(), source);
-                    if is_own && visit.is_attended() && first.is_none_or(|first| found < first) {
+                    if visit.is_attended() && first.is_none_or(|first| found < first) && is_own() {
                         first = Some(found);
                     }
                 }
             }
             let Some((start_ms, visitor, _, source)) = first else {
-                return may_have_bought;
+                return query.is_by_order || runs.len() > runs_len_before;
             };
+            runs.truncate(runs_len_before);
             let record = CohortVisit {
                 is_attended: true,
                 is_identified: true,
@@ -240,8 +248,25 @@ impl Analyzer<'_> {
             );
             query.is_by_order
         });
-        Ok(records.finish(self))
+        Ok((records.finish(self), runs))
     }
+}
+
+/// Sorts ranges, cuts them at `end_ms` and joins those that are at most a day apart, because sales are stored by day.
+fn join_nearby(mut ranges: Vec<Range<i64>>, end_ms: i64) -> Vec<Range<i64>> {
+    ranges.sort_unstable_by_key(|range| range.start);
+    ranges.dedup_by(|next, range| {
+        let is_near = next.start <= range.end + DAY_MS;
+        if is_near {
+            range.end = range.end.max(next.end);
+        }
+        is_near
+    });
+    Vec::from_iter(
+        ranges
+            .iter()
+            .map(|range| range.start..range.end.min(end_ms)),
+    )
 }
 
 fn read_window(

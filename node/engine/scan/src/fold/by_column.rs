@@ -142,7 +142,7 @@ impl ScanFold<'_> {
             }
             starts.push(rows.len() as u32);
         }
-        // So far the list has groups. Replacing them with their rows in a separate loop lets the memory loads overlap.
+        // At this point, `rows` contains group ids. Replacing them with row indexes in a separate loop lets the memory loads overlap.
         for group in &mut rows {
             *group = self.tallies.rows.index_of(bucket, *group);
         }

@@ -12,6 +12,9 @@ use crate::{
     support::{TestNode, duckdb::duckdb, with_fields},
 };
 
+/// Attribution rounds each share of an order to millionths, so a sum near a tie can be rounded in the other direction.
+const REVENUE_ERROR_MAX: f64 = 1e-4;
+
 /// An analysis with its expected response.
 pub(super) struct ExpectedAnalysis {
     pub(super) case: AnalysisCase,
@@ -170,7 +173,9 @@ fn compare(found: &Value, expected: &Value, path: &str) -> Result<(), String> {
                 compare(&found[index], &rows[index], &format!("{path}/{index}"))
             });
         }
-        (Value::Array(_), Value::Object(_)) => is_equal("total_revenue", found, expected),
+        (Value::Array(_), Value::Object(_)) => {
+            is_equal("total_revenue", found, expected, REVENUE_ERROR_MAX)
+        }
         // In SQL, a list of no rows is null.
         (Value::Array(found), Value::Null) => found.is_empty(),
         (Value::Number(found), Value::Number(expected)) => {

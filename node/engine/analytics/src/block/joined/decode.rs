@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 
 use super::{
     layout::{DESCRIPTION_SECTIONS, Header, Section, StoredTexts, section_of},
-    segments::SegmentColumns,
+    segments::JoinedSegmentColumns,
 };
 use crate::{
     RowError, ValueId,
@@ -145,7 +145,7 @@ impl JoinedRow {
     ) -> Result<(), RowError> {
         fill(&block.unlisted, || read(&self.sections, Section::Unlisted))?;
         fill(&block.segments, || {
-            SegmentColumns::read(self)?.decode(|_| true, self.segment_count())
+            JoinedSegmentColumns::read(self)?.decode(|_| true, self.segment_count())
         })?;
         if needed.with_values {
             fill(&block.values, || self.attribute_values())?;

@@ -17,7 +17,7 @@ use crate::{
 pub(super) const CHUNK_LEN: usize = 128;
 
 /// The decompressed [sections](Section) that describe the segments.
-pub(super) struct SegmentColumns<'a> {
+pub(super) struct JoinedSegmentColumns<'a> {
     hours: &'a [(i64, u32)],
     visitors: Bytes,
     times: [PackedColumn; 2],
@@ -27,7 +27,7 @@ pub(super) struct SegmentColumns<'a> {
     pub(super) partial_runs: Vec<PartialRun>,
 }
 
-impl<'a> SegmentColumns<'a> {
+impl<'a> JoinedSegmentColumns<'a> {
     pub(super) fn read(row: &'a JoinedRow) -> Result<Self, RowError> {
         let unpack = |section: Section| row.sections.unpack(section as usize);
         let len = row.segment_count();

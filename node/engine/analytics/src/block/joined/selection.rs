@@ -5,7 +5,7 @@ use std::sync::PoisonError;
 use super::{
     decode::read,
     layout::Section,
-    segments::{CHUNK_LEN, SegmentColumns},
+    segments::{CHUNK_LEN, JoinedSegmentColumns},
 };
 use crate::{
     RowError, ValueId,
@@ -35,7 +35,7 @@ impl AttributeMatches {
 
 /// Returns for each of `len` segments whether all its attributes match.
 fn matching_segments(
-    columns: &SegmentColumns<'_>,
+    columns: &JoinedSegmentColumns<'_>,
     tests: &[AttributeMatches],
     len: usize,
 ) -> Vec<bool> {
@@ -91,7 +91,7 @@ impl VisitBlock {
             return Ok(false);
         };
         _ = self.values.set(row.attribute_values()?);
-        let columns = SegmentColumns::read(row)?;
+        let columns = JoinedSegmentColumns::read(row)?;
         let tests = Vec::from_iter(attributes.iter().enumerate().map(|(index, &attribute)| {
             let numbers = 0..=columns.column_of(attribute).largest();
             AttributeMatches {
