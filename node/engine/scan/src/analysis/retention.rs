@@ -15,7 +15,12 @@ use super::{
     visit::{ALL_TIME, VisitEvent, VisitKey},
     window::Window,
 };
-use crate::{Filter, ScanError, groups::GroupList, visit_index::VisitIndex, windows::BlockForm};
+use crate::{
+    Filter, ScanError, UserLinks, groups::GroupList, visit_index::VisitIndex, windows::BlockForm,
+};
+
+/// The number of people whose entries in the index are loaded together.
+const PREFETCHED_PEOPLE: usize = 128;
 
 /// The cohorts to count.
 pub struct CohortQuery<'a> {
@@ -201,9 +206,10 @@ impl Analyzer<'_> {
             .as_ref()
             .filter(|_| query.groups_by_first_visit);
         let (mut records, mut visits, mut runs) = (WindowRecords::new(), Vec::new(), Vec::new());
-        people.retain(|&person| {
+        // Returns whether the person's earlier purchases can matter.
+        let mut add_person = |person: u64, visitors: &[u64]| {
             let (mut first, runs_len_before) = (None, runs.len());
-            for visitor in links.visitors_of(person).chain([person]) {
+            for &visitor in visitors {
                 index.find_visits(&[visitor], query.period.start, &mut visits);
                 for &(visit, source) in &visits {
                     let run = visit.run();
@@ -247,8 +253,39 @@ impl Analyzer<'_> {
                 0,
             );
             query.is_by_order
-        });
+        };
+        for_each_with_visitors(
+            Vec::from_iter(people.drain()),
+            &links,
+            &index,
+            query.period.start,
+            |person, visitors| people.extend(add_person(person, visitors).then_some(person)),
+        );
         Ok((records.finish(self), runs))
+    }
+}
+
+/// Calls `each` with every person and their visitors. With years of history, lookups in random order would mostly wait for memory.
+fn for_each_with_visitors(
+    mut people: Vec<u64>,
+    links: &UserLinks,
+    index: &VisitIndex,
+    until_ms: i64,
+    mut each: impl FnMut(u64, &[u64]),
+) {
+    people.sort_unstable();
+    let (mut visitors, mut ranges) = (Vec::new(), Vec::new());
+    for batch in people.chunks(PREFETCHED_PEOPLE) {
+        visitors.clear();
+        for &person in batch {
+            let start = visitors.len();
+            visitors.extend(links.visitors_of(person).chain([person]));
+            ranges.push((person, start..visitors.len()));
+        }
+        index.prefetch(&visitors, until_ms);
+        for (person, range) in ranges.drain(..) {
+            each(person, visitors.get(range).unwrap_or_default());
+        }
     }
 }
 
