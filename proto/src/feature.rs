@@ -179,4 +179,14 @@ features! {
         /// A row for each visitor with a user, by which a query reads only the users of its period.
         LinkIndex,
     }
+    16 => {
+        /// The quotas, usage, proved domains and confirmed recipients of teams, and the creators of write keys.
+        Tenants,
+        /// Limits on what a shared link or a public dashboard shows.
+        GuestScopes,
+        /// Links that change the address of an account or add a single sign-on identity to it.
+        AccountChanges,
+        /// HTTPS certificates that the ring obtains by ACME.
+        Certificates,
+    }
 }

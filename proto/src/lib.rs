@@ -11,6 +11,7 @@ mod event_role;
 mod exchange_rate;
 mod extras;
 mod feature;
+mod guest_scope;
 mod ids;
 mod import_period;
 mod memory_budget;
@@ -24,6 +25,7 @@ mod row;
 mod site_config;
 pub mod stored;
 pub mod subject_hash;
+mod tenant;
 mod text;
 mod vendor;
 mod verdict;
@@ -39,6 +41,7 @@ pub use event_role::EventRole;
 pub use exchange_rate::{ExchangeRate, RateTable};
 pub use extras::{EventExtras, EventItem, EventRate};
 pub use feature::{FEATURE_LEVEL, Feature};
+pub use guest_scope::StoredGuestScope;
 pub use ids::{
     EventId, Generation, GroupId, HourStart, LogIndex, NodeId, SiteGeneration, SiteId, Slot,
     UnixMillis, VisitorId,
@@ -53,6 +56,7 @@ pub use presence::{Presence, PresenceEvidence};
 pub use quota::Quota;
 pub use row::{RowReadError, RowReader, RowWrite, SiteRow};
 pub use site_config::{InvalidSetting, SettingsSchema, SiteConfig};
+pub use tenant::Tenant;
 pub use text::{Text, strings_equal};
 pub use vendor::{SecretPlacement, Vendor};
 pub use verdict::Verdict;

@@ -1,10 +1,10 @@
-//! The limits that the operator sets for sites.
+//! The limits that the operator sets for sites and teams.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{InvalidSetting, SettingsSchema};
 
-/// The limits of one site. A number is 0 if there is no limit. The HTTP reference describes each field.
+/// The limits of one tenant. A number is 0 if there is no limit. The HTTP reference describes each field.
 ///
 /// Field names are a stored format. Replicas read some limits while they apply the metadata log, so the default of a
 /// released field must never change.
@@ -41,6 +41,14 @@ pub struct Quota {
     pub keys: u32,
     /// Records in the audit log.
     pub audit_records: u32,
+    /// Sites. `None` leaves the limit to the node's settings.
+    pub sites: Option<u32>,
+    /// Running reports per node.
+    pub reports: u32,
+    /// The total size of segments, links, alerts and other site records.
+    pub record_bytes: u64,
+    /// Attempts to deliver an email or a webhook per clock hour.
+    pub notifications_per_hour: u32,
 }
 
 impl Quota {
@@ -66,6 +74,10 @@ impl Default for Quota {
             erasures: 250,
             keys: 1_000,
             audit_records: 1_000,
+            sites: None,
+            reports: 32,
+            record_bytes: 8 << 20,
+            notifications_per_hour: 300,
         }
     }
 }

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{CurrencyCode, Feature};
+use crate::{CurrencyCode, Feature, StoredGuestScope};
 
 /// The settings of a site that need no stored command. Every new setting is a field here.
 ///
@@ -29,6 +29,8 @@ pub struct SiteConfig {
     pub excluded_hosts: Vec<String>,
     /// Whether anyone may view the dashboard.
     pub public: bool,
+    /// The limits of the public dashboard, or `None` if it was made public before there were any.
+    pub public_scope: Option<StoredGuestScope>,
     /// The origins whose pages may show the dashboard in a frame.
     pub embed_origins: Vec<String>,
     /// Whether senders without a write key may choose their visitor ids.
@@ -58,6 +60,7 @@ impl Default for SiteConfig {
             excluded_countries: Vec::new(),
             excluded_hosts: Vec::new(),
             public: false,
+            public_scope: None,
             embed_origins: Vec::new(),
             client_ids: false,
             currency: String::new(),
@@ -76,6 +79,7 @@ impl SettingsSchema for SiteConfig {
         ("client_ids", Feature::ClientIds.level()),
         ("currency", Feature::ExchangeRates.level()),
         ("sales_need_key", Feature::OrderRecords.level()),
+        ("public_scope", Feature::GuestScopes.level()),
     ];
 
     fn validate(&self) -> Result<(), InvalidSetting> {

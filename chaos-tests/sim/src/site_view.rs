@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ringtail_analytics::SiteView;
 use ringtail_partition::{Partitions, ViewAt};
-use ringtail_proto::{Generation, LogIndex, SiteGeneration, SiteId, UnixMillis};
+use ringtail_proto::{Generation, LogIndex, SiteGeneration, SiteId, Tenant, UnixMillis};
 use ringtail_query::{
     ReplicaPosition, ReplicaView, ReportEngine, ReportMemory, SiteInfo, parse_query,
 };
@@ -38,6 +38,7 @@ impl<'a> SimSiteView<'a> {
             info: SiteInfo {
                 currency: None,
                 id,
+                tenant: Tenant::Site(id),
                 domain: site.domain.clone(),
                 timezone: site.timezone.to_owned(),
                 generation: Generation(0),

@@ -80,17 +80,20 @@ pub use records::{
     cluster_record::{
         CLUSTER_RECORD_NAME_BYTES_MAX, ClusterRecord, ClusterRecordKey, ClusterRecordWrite,
     },
+    former_usage::{EventCounts, FormerUsage},
     funnel::SavedFunnel,
     import::{ImportKind, ImportRecord},
     mailed_report::{MailedReport, Period},
     operations::{AuthorityRotation, LastBackup},
     outbox::{Delivery, DeliveryState, Notice, Outbox},
+    quota::QuotaLevel,
     rate_month::{RateChanges, RateMonth},
     recipients::{Muted, Notifier},
     record::{RECORD_BYTES_MAX, Record, RecordRow, SiteRecords, Stored},
     segment::{SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment},
     shared_link::SharedLink,
     source::{SourceSecret, VendorSource},
+    team::{Team, TeamSite},
 };
 pub use ring::{
     cluster::{Cluster, Limits},

@@ -248,19 +248,17 @@ impl MetadataMachine {
             Err(MetadataError::RecordsChanged { .. } | MetadataError::ClusterRecordChanged { .. })
         );
         if is_audited && !is_outdated {
+            let (site, share_max) = self.shared.view.audit_share(&entry.who);
             let record = AuditRecord {
                 index,
                 at: head.at,
-                site: match self.shared.view.key_of_actor(&entry.who) {
-                    Some(key) => key.site,
-                    None => AuditRecord::share_of_user(&entry.who),
-                },
+                site,
                 who: entry.who,
                 why: entry.why,
                 what: summary,
                 refused: decision.as_ref().err().cloned(),
             };
-            self.append_audit_record(head, batch, &record);
+            self.append_audit_record(head, batch, &record, share_max);
         }
         let decision = decision?;
         for change in decision.changes {
@@ -385,7 +383,13 @@ impl MetadataMachine {
 
     /// Appends a record to the audit log. Evicts the oldest records beyond the site's share, and then those beyond the
     /// limit of the ring.
-    fn append_audit_record(&self, head: &mut Head, batch: &mut GroupBatch, record: &AuditRecord) {
+    fn append_audit_record(
+        &self,
+        head: &mut Head,
+        batch: &mut GroupBatch,
+        record: &AuditRecord,
+        share_max: u32,
+    ) {
         let view = &self.shared.view;
         batch.put(
             &rows::audit_row(head.audit_next),
@@ -393,9 +397,7 @@ impl MetadataMachine {
         );
         let limits = view.cluster().map(|cluster| cluster.limits);
         let records_max = limits.unwrap_or_default().audit_records_max as usize;
-        let share = record
-            .site
-            .map(|site| (site, view.quota(Some(site)).audit_records as usize));
+        let share = record.site.map(|site| (site, share_max as usize));
         let share = share.filter(|(_, share)| *share > 0);
         view.with_audit_index(|index| {
             index.insert(head.audit_next, record.site);

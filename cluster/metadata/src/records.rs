@@ -3,6 +3,7 @@
 pub(crate) mod alert;
 pub(crate) mod annotation;
 pub(crate) mod cluster_record;
+pub(crate) mod former_usage;
 pub(crate) mod funnel;
 pub(crate) mod import;
 pub(crate) mod kinds;
@@ -17,3 +18,4 @@ pub(crate) mod segment;
 pub(crate) mod shared_link;
 pub(crate) mod source;
 pub(crate) mod stored_config;
+pub(crate) mod team;

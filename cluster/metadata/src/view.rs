@@ -14,6 +14,7 @@ mod records;
 mod ring;
 pub(crate) mod sharded;
 mod sites;
+mod tenants;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,6 +29,7 @@ use parking_lot::Mutex;
 use ringtail_proto::{GroupId, NodeId, SiteId};
 use ringtail_ring::SlotTable;
 
+use self::tenants::TenantIndex;
 use crate::{
     access::{
         join_token::JoinToken,
@@ -85,6 +87,7 @@ struct Tables {
     records: Sharded<SiteId, Arc<SiteRecords>>,
     cluster_records: Arc<ClusterRecords>,
     quotas: ParsedQuotas,
+    tenants: TenantIndex,
     exchange_rates: ArcSwap<ExchangeRates>,
     /// Sorted by id.
     erasures: ArcSwap<Vec<Arc<Erasure>>>,
@@ -126,6 +129,7 @@ impl Tables {
             records: Sharded::new(),
             cluster_records: Arc::default(),
             quotas: ParsedQuotas::new(),
+            tenants: TenantIndex::new(),
             exchange_rates: ArcSwap::default(),
             erasures: ArcSwap::default(),
             site_count: AtomicUsize::new(0),

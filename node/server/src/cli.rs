@@ -113,6 +113,10 @@ struct SettingArguments {
     /// Listen address for other nodes; port 0 picks a free port [default: 127.0.0.1:7000] [env: RINGTAIL_PEER_ADDRESS].
     #[arg(long, value_name = "ADDR", value_parser = parse_listen_address)]
     peer: Option<SocketAddr>,
+    /// Serve HTTPS for this DNS name, by default on port 443 with a certificate from Let's Encrypt, whose terms you
+    /// accept by using it [env: RINGTAIL_DOMAIN].
+    #[arg(long, value_name = "NAME")]
+    domain: Option<String>,
     /// TLS certificate (PEM) for HTTP, gRPC and the Postgres protocol [env: RINGTAIL_TLS_CERTIFICATE_FILE].
     #[arg(long, value_name = "FILE")]
     tls_cert: Option<PathBuf>,
@@ -194,6 +198,7 @@ impl SettingArguments {
                 grpc_address: self.grpc,
                 postgres_address: self.postgres,
                 peer_address: self.peer,
+                domain: self.domain,
                 tls_certificate_file: self.tls_cert,
                 tls_key_file: self.tls_key,
                 zone: self.zone,

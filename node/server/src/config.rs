@@ -2,6 +2,7 @@
 //! precedence, and validated before startup.
 
 pub(crate) mod accounts;
+pub(crate) mod acme;
 mod address;
 pub(crate) mod archive;
 mod documented;
@@ -11,6 +12,7 @@ pub(crate) mod forecast;
 mod layers;
 #[cfg_attr(not(feature = "mirror"), path = "config/mirror_disabled.rs")]
 pub(crate) mod mirror;
+mod public_url;
 #[cfg(test)]
 mod reference;
 
@@ -70,7 +72,18 @@ documented_settings! {
         /// The highest feature level that this node announces. A lower value holds the ring back during an upgrade, so
         /// that an older binary can return. The node does not start if the value is below the ring's level.
         pub feature_level_max: u32,
-        /// The certificate chain (PEM) for HTTP, gRPC and SQL, with the node's certificate first; empty for no TLS.
+        /// The DNS name for which the node obtains and renews a certificate by ACME; empty for none. Its port 443 must
+        /// lead to `http_address`, whose default becomes `0.0.0.0:443`. The default of `public_url` becomes its HTTPS
+        /// URL.
+        pub domain: String,
+        /// The ACME directory of the certificate authority for `domain`. The node accepts its terms of service.
+        pub acme_directory: String,
+        /// The CA certificates (PEM) of the server of `acme_directory`; empty for those of the system.
+        pub acme_ca_file: PathBuf,
+        /// The email address that the certificate authority may write to; empty for none.
+        pub acme_contact: String,
+        /// The certificate chain (PEM) for HTTP, gRPC and SQL, with the node's certificate first. Without it and
+        /// `domain`, there is no TLS.
         pub tls_certificate_file: PathBuf,
         /// The private key (PEM) for `tls_certificate_file`.
         pub tls_key_file: PathBuf,
@@ -89,7 +102,8 @@ documented_settings! {
         /// The memory in bytes that the node aims to stay within, at least 536870912. Sites are evicted when usage
         /// approaches it. Reports and SQL share up to half of it.
         pub memory_bytes_max: u64,
-        /// The events per second that this node accepts for one site, with bursts of twice as many; 0 for no limit.
+        /// The events per second that this node accepts for a site, with bursts of twice as many; 0 for no limit. The
+        /// sites of a team share it.
         pub site_events_per_second_max: u32,
         /// The events per second that this node accepts from one IP address without a write key, with bursts of twice
         /// as many; 0 for no limit.
@@ -160,17 +174,26 @@ documented_settings! {
         pub smtp_user: String,
         /// A file that contains the password of `smtp_user`.
         pub smtp_password_file: PathBuf,
+        /// The OAuth token endpoint with whose tokens `smtp_user` logs in by XOAUTH2; empty to use a password.
+        pub smtp_oauth_token_url: String,
+        /// The client id for `smtp_oauth_token_url`.
+        pub smtp_oauth_client_id: String,
+        /// A file that contains the client secret for `smtp_oauth_token_url`.
+        pub smtp_oauth_client_secret_file: PathBuf,
+        /// The scope of the tokens. The default is that of Exchange Online.
+        pub smtp_oauth_scope: String,
         /// The CA certificates (PEM) of the SMTP server; empty for those of the system.
         pub smtp_ca_file: PathBuf,
         /// The sender of emails, such as `Stats <stats@example.org>`. Required with `smtp_server`.
         pub mail_from: String,
         /// The URL of the dashboard for all links. If it is empty, alerts have no links, no account emails are sent,
-        /// and other links use the address of the request.
+        /// and other links use the address of the request. It may have a path whose segments consist of letters, digits,
+        /// `-`, `_`, `~` and `.`.
         pub public_url: String,
         /// Who may create an account: `closed` for the operator alone, `invitation`, or `open` for anyone who confirms
         /// an email address. `open` requires `smtp_server` and `public_url`.
         pub sign_up: SignUpMode,
-        /// The number of sites beyond which only an operator can add more to a team.
+        /// The default of the quota `sites`, which a user's teams share.
         pub sites_per_team_max: u32,
         /// The issuer URL of an OpenID Connect provider; empty for no single sign-on. It requires `public_url`.
         pub oidc_issuer: String,
@@ -182,6 +205,15 @@ documented_settings! {
         pub oidc_name: String,
         /// Gives an account to everyone whom the provider signs in, even if sign-up is not open.
         pub oidc_creates_accounts: bool,
+        /// Treats the provider's email addresses as verified, and lets a user whom the provider has recreated take over
+        /// the account with that address. This is only safe if people cannot choose their address at the provider.
+        pub oidc_trusts_addresses: bool,
+        /// Further audiences that an ID token may have besides the client id, such as Zitadel's project id.
+        pub oidc_audiences: Vec<String>,
+        /// The domains whose verified email addresses may use single sign-on; empty for no restriction.
+        pub oidc_domains: Vec<String>,
+        /// Turns passwords off, so that users must use single sign-on. Keys keep working.
+        pub oidc_required: bool,
         /// The DNS servers (`address:port`) for proofs of domains; empty for those of the system.
         pub dns_servers: Vec<String>,
         /// Networks (CIDR) that webhooks and proofs of domains may reach in addition to the public internet.
@@ -215,6 +247,10 @@ impl Default for Config {
             peer_address: SocketAddr::from(([127, 0, 0, 1], 7000)),
             peer_advertised: String::new(),
             feature_level_max: FEATURE_LEVEL,
+            domain: String::new(),
+            acme_directory: instant_acme::LetsEncrypt::Production.url().to_owned(),
+            acme_ca_file: PathBuf::new(),
+            acme_contact: String::new(),
             tls_certificate_file: PathBuf::new(),
             tls_key_file: PathBuf::new(),
             zone: String::new(),
@@ -255,6 +291,10 @@ impl Default for Config {
             smtp_security: "starttls".to_owned(),
             smtp_user: String::new(),
             smtp_password_file: PathBuf::new(),
+            smtp_oauth_token_url: String::new(),
+            smtp_oauth_client_id: String::new(),
+            smtp_oauth_client_secret_file: PathBuf::new(),
+            smtp_oauth_scope: "https://outlook.office365.com/.default".to_owned(),
             smtp_ca_file: PathBuf::new(),
             mail_from: String::new(),
             public_url: String::new(),
@@ -265,6 +305,10 @@ impl Default for Config {
             oidc_client_secret_file: PathBuf::new(),
             oidc_name: "single sign-on".to_owned(),
             oidc_creates_accounts: false,
+            oidc_trusts_addresses: false,
+            oidc_audiences: Vec::new(),
+            oidc_domains: Vec::new(),
+            oidc_required: false,
             dns_servers: Vec::new(),
             webhook_networks: Vec::new(),
             alert_check_seconds: 60,
@@ -386,6 +430,8 @@ impl Config {
     fn validate_strings(&self) -> Result<(), String> {
         self.trusted_proxies()?;
         self.metrics_address()?;
+        acme::validate(self)?;
+        public_url::validate(&self.public_url)?;
         crate::telemetry::traces::parse_endpoint(&self.otlp_endpoint)?;
         check_levels(&self.log).map_err(|error| format!("log: {error}"))?;
         if !self.peer_advertised.is_empty() && !address::is_host_and_port(&self.peer_advertised) {

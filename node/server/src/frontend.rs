@@ -43,7 +43,7 @@ use crate::{
 /// The divisor that gives gRPC's share of the connection limit. gRPC has few clients that each send many events.
 const GRPC_SHARE: u64 = 4;
 /// The ALPN protocol names.
-const HTTP: &str = "http/1.1";
+pub(crate) const HTTP: &str = "http/1.1";
 const GRPC: &str = "h2";
 const POSTGRES: &str = "postgresql";
 /// The maximum number of connections to a server that serves only probes and metrics.

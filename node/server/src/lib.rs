@@ -3,6 +3,7 @@
 //! This crate is the composition root. The features are in `node/app/services`, their HTTP and gRPC handlers in `node/interface/api`,
 //! and ring membership in `cluster/membership`.
 
+mod acme;
 mod certificate;
 mod cli;
 mod config;

@@ -64,8 +64,8 @@ impl ConfigReloader {
     }
 
     fn reload_certificate(&self) {
-        if let Some(certificate) = &self.certificate {
-            certificate.reload();
+        if let Some(ServerCertificate::Files(files)) = self.certificate.as_deref() {
+            files.reload();
         }
     }
 }

@@ -3,6 +3,7 @@
 mod host;
 
 use std::{
+    io,
     net::{SocketAddr, TcpListener},
     path::Path,
     sync::Arc,
@@ -23,6 +24,7 @@ use serde_json::{Value, json};
 
 pub(crate) use self::host::NodeHost;
 use crate::{
+    acme,
     certificate::ServerCertificate,
     config::{self, Config, ConfigLayers, LoadedConfig, OBSOLETE_SETTINGS, UnknownVariable},
     disk_watch,
@@ -93,6 +95,10 @@ pub(crate) fn stand_by(config: &Config) -> Result<(), ExitError> {
     if require_data(&config.data_directory).is_ok() {
         let directory = config.data_directory.display();
         let message = format!("{directory} contains a node's data; start without --standby");
+        return Err(ExitError::new(ExitKind::Usage, message));
+    }
+    if !config.domain.is_empty() {
+        let message = "a node on standby cannot obtain a certificate; set domain after the node has joined the ring";
         return Err(ExitError::new(ExitKind::Usage, message));
     }
     let certificate = ServerCertificate::open(config)?;
@@ -193,13 +199,22 @@ pub(crate) async fn run(
     let opening = async {
         let free_space = DiskFreeSpace::new(config.data_directory.clone());
         disk_watch::wait_for_startup_space(&free_space, config.disk_reserve_bytes).await;
-        RunningNode::open(&config, &data, &addresses, &peer, &health, metrics, clock).await
+        RunningNode::open(
+            &config,
+            &data,
+            &addresses,
+            &peer,
+            &health,
+            metrics,
+            Arc::clone(&clock),
+        )
+        .await
     };
     let opened = tokio::select! {
         node = opening => node,
         () = &mut shutdown => return Ok(()),
     };
-    let node = opened?;
+    let mut node = opened?;
     let drain = Duration::from_secs(config.drain_seconds_max);
     let ready = tokio::select! {
         ready = ready_or_failed(&node, &data) => ready.map(|()| true),
@@ -217,9 +232,12 @@ pub(crate) async fn run(
         grpc,
         postgres,
         connections_max,
-        certificate,
+        certificate: certificate.clone(),
     };
     let frontend = Frontend::start(&config, &node, listeners)?;
+    if let Some(ServerCertificate::Acme(resolver)) = certificate.as_deref() {
+        acme::start(&mut node, resolver, &clock);
+    }
     let result = tokio::select! {
         result = serve_until_failed(&config, &node, &data, &addresses, postgres_address.as_deref(), announce) => result,
         () = &mut shutdown => Ok(()),
@@ -380,9 +398,14 @@ fn bind_postgres(config: &Config) -> Result<Option<TcpListener>, ExitError> {
 
 fn bind(name: &str, address: SocketAddr) -> Result<TcpListener, ExitError> {
     TcpListener::bind(address).map_err(|error| {
+        let advice = if error.kind() == io::ErrorKind::PermissionDenied && address.port() < 1_024 {
+            "; this port needs root or the capability CAP_NET_BIND_SERVICE"
+        } else {
+            ""
+        };
         ExitError::new(
             ExitKind::Address,
-            format!("{name} address {address} cannot be bound: {error}"),
+            format!("{name} address {address} cannot be bound: {error}{advice}"),
         )
     })
 }

@@ -9,7 +9,7 @@ use ringtail_membership::MemberInterceptor;
 use ringtail_metadata::Scope;
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
-use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteId};
+use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteId, Tenant};
 use ringtail_services::{
     ApiError, access::ApiCaller, archive::ArchiveService, quotas::SharedResource,
     read_path::LocalReplicas, reports::ReportService,
@@ -103,8 +103,12 @@ impl ringtail_sql::SqlHost for NodeSqlHost {
             .require(Scope::Read, caller.only_site())
             .map_err(sql_error)?;
         let tenant = match &caller {
-            // The highest bit separates the ids of sites from those of keys.
-            ApiCaller::Key(key) => key.site.map_or(key.id.0, |site| site.0 | 1 << 63),
+            ApiCaller::Key(key) => key
+                .site
+                .map_or(Tenant::Key(key.id.0), |site| {
+                    self.reports.access.metadata_view.tenant_of(site)
+                })
+                .number(),
             ApiCaller::Account(_) | ApiCaller::Link(_) | ApiCaller::Public(_) => {
                 return Err(SqlError::new(
                     ErrorKind::Forbidden,
@@ -148,16 +152,18 @@ impl ringtail_sql::SqlCaller for AuthenticatedReader {
 
     fn admit_connection(&self) -> Result<Box<dyn Send + Sync>, SqlError> {
         let shares = &self.reports.access.shares;
-        let permit = shares.acquire(SharedResource::SqlConnections, &self.caller);
+        let permit = shares.acquire(SharedResource::SqlConnections, &self.caller, None);
         Ok(Box::new(permit.map_err(sql_error)?))
     }
 
     fn admit_statement(&self) -> BoxFuture<'_, Result<Box<dyn Send + Sync>, SqlError>> {
         Box::pin(async {
             let (shares, caller) = (&self.reports.access.shares, &self.caller);
-            let queued = shares.acquire(SharedResource::QueuedSqlStatements, caller);
+            let queued = shares.acquire(SharedResource::QueuedSqlStatements, caller, None);
             let queued = queued.map_err(sql_error)?;
-            let running = shares.wait_for(SharedResource::SqlStatements, caller).await;
+            let running = shares
+                .wait_for(SharedResource::SqlStatements, caller, None)
+                .await;
             Ok(Box::new((running, queued)) as Box<dyn Send + Sync>)
         })
     }

@@ -23,7 +23,7 @@ use ringtail_membership::{
 };
 use ringtail_metadata::{Actor, FEATURE_LEVEL, METADATA_GROUP, Metadata, NodeAddresses, NodeInfo};
 use ringtail_partition::Partitions;
-use ringtail_peers::Peers;
+use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_proto::wire::v1::collector_server::CollectorServer;
 use ringtail_raft::RaftNode;
 use ringtail_router::Router;
@@ -53,6 +53,7 @@ pub(crate) struct RunningNode {
     pub(crate) metrics: PrometheusHandle,
     pub(crate) grpc_health: HealthReporter,
     pub(crate) peers: Peers,
+    pub(crate) credentials: Arc<NodeCredentials>,
     pub(crate) membership_guard: Arc<MembershipGuard>,
     pub(crate) store: Arc<dyn CheckpointStore>,
     pub(crate) raft: Arc<RaftNode>,
@@ -150,6 +151,7 @@ impl RunningNode {
             actor: core.actor,
             node_info,
             peers: core.peers,
+            credentials: Arc::clone(&core.credentials),
             membership_guard: core.membership_guard,
             store: core.store,
             raft: core.raft,

@@ -8,7 +8,7 @@ use anyhow::{bail, ensure};
 use crate::{
     prerequisites::{self, runs},
     run::run,
-    tools::{FOR_DEFAULT_RUNS, FOR_FULL_RUNS, POSTGRES, Tool},
+    tools::{FOR_DEFAULT_RUNS, FOR_FULL_RUNS, NGINX, POSTGRES, Tool},
     workspace::Workspace,
 };
 
@@ -21,7 +21,7 @@ pub(crate) struct Options {
     /// Only lists the tools.
     #[arg(long)]
     list: bool,
-    /// Includes the tools of `test --full` and `bench`.
+    /// Includes the tools of `test --full`.
     #[arg(long)]
     full: bool,
 }
@@ -71,8 +71,7 @@ fn install(tools: &[Tool]) -> anyhow::Result<()> {
         "this system has no apt-get; install the missing tools with its package manager"
     );
     let apt_get = |arguments: &[&str]| {
-        let is_root = rustix::process::geteuid().is_root();
-        let mut command = Command::new(if is_root { "env" } else { "sudo" });
+        let mut command = as_root();
         command.args(["DEBIAN_FRONTEND=noninteractive", "apt-get", "--quiet"]);
         command.args(arguments);
         command
@@ -80,6 +79,11 @@ fn install(tools: &[Tool]) -> anyhow::Result<()> {
     run(&mut apt_get(&["update"]))?;
     run(apt_get(&["install", "--yes", "--no-install-recommends"])
         .args(tools.iter().map(|tool| tool.package)))?;
+    if tools.contains(&NGINX) {
+        // The package starts a public server on port 80, but the tests start their own.
+        run(as_root().args(["invoke-rc.d", "nginx", "stop"]))?;
+        run(as_root().args(["update-rc.d", "nginx", "disable"]))?;
+    }
     if let Some(tool) = tools.iter().find(|tool| tool.find().is_none()) {
         bail!(
             "the package {} does not provide {}; install it from another source",
@@ -88,6 +92,12 @@ fn install(tools: &[Tool]) -> anyhow::Result<()> {
         );
     }
     Ok(())
+}
+
+/// Returns a command that runs its arguments as root.
+fn as_root() -> Command {
+    let is_root = rustix::process::geteuid().is_root();
+    Command::new(if is_root { "env" } else { "sudo" })
 }
 
 /// Installs Helm into the target directory. The download takes seconds, and the build with Go takes minutes.

@@ -133,15 +133,17 @@ pub const SHELLCHECK: Tool = Tool::new(&["shellcheck"], "shellcheck", "verify");
 pub const HAPROXY: Tool = Tool::new(&["haproxy"], "haproxy", "ops");
 pub const KEEPALIVED: Tool = Tool::new(&["keepalived"], "keepalived", "ops");
 pub const PROMTOOL: Tool = Tool::new(&["promtool"], "prometheus", "ops");
-pub const NGINX: Tool = Tool::new(&["nginx"], "nginx-light", "bench");
+pub const NGINX: Tool = Tool::new(&["nginx"], "nginx-light", "browser, bench");
+pub const PEBBLE: Tool = Tool::new(&["pebble"], "pebble", "e2e");
+pub const PEBBLE_DNS: Tool = Tool::new(&["pebble-challtestsrv"], "pebble", "e2e");
 
 /// The tools of `cargo xtask verify` and `cargo xtask test`.
 pub const FOR_DEFAULT_RUNS: &[Tool] = &[
     NODE, NPM, PYTHON, CHROMIUM, JAVAC, MAVEN, PSQL, POSTGRES, CURL, JQ, DNSMASQ, FAKETIME, IP,
-    MKFS, DPKG, SYSTEMD, SHELLCHECK,
+    MKFS, DPKG, SYSTEMD, SHELLCHECK, NGINX, PEBBLE, PEBBLE_DNS,
 ];
-/// The further tools of `cargo xtask test --full` and `cargo xtask bench`.
-pub const FOR_FULL_RUNS: &[Tool] = &[HAPROXY, KEEPALIVED, PROMTOOL, NGINX];
+/// The further tools of `cargo xtask test --full`.
+pub const FOR_FULL_RUNS: &[Tool] = &[HAPROXY, KEEPALIVED, PROMTOOL];
 
 #[cfg(test)]
 mod tests {

@@ -78,7 +78,11 @@ impl Arguments {
                 nodes: self.nodes,
                 partitions: self.partitions,
                 binary,
-                environment: Vec::new(),
+                // By default, each node would plan with the memory of the whole machine.
+                environment: vec![(
+                    "RINGTAIL_MEMORY_BYTES_MAX".to_owned(),
+                    (1_u64 << 30).to_string(),
+                )],
                 folder,
             },
             faults: self.faults(),

@@ -202,6 +202,11 @@ impl TestRing {
             arguments.extend([flag.to_owned(), format!("{address}:{port}")]);
         }
         let mut environment = vec![
+            // The alerts of the greedy tenant name the node itself as their webhook.
+            (
+                "RINGTAIL_WEBHOOK_NETWORKS".to_owned(),
+                format!("[{address}/32]"),
+            ),
             (
                 "RINGTAIL_PARTITIONS".to_owned(),
                 self.options.partitions.to_string(),

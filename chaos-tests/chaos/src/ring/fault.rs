@@ -124,7 +124,7 @@ pub enum FaultKind {
     LostZone,
     /// The ring grows to five nodes with five replicas, and two nodes are lost permanently.
     TwoOfFiveLost,
-    /// A site's admin key floods a node with streams, exports, administrative changes and events.
+    /// One account with 1,000 sites in several teams uses every shared resource of a node.
     GreedyTenant,
 }
 

@@ -82,7 +82,7 @@ fn a_ring_loses_nothing_through_cuts_and_restarts() {
 
 #[test]
 #[ignore = "slow: runs a ring under heavy load"]
-fn a_greedy_tenant_costs_the_others_no_event() {
+fn a_greedy_account_costs_another_team_no_request() {
     let faults = ["greedy-tenant"];
     assert_injected(&run_chaos(&[], &faults), &faults);
 }

@@ -1,14 +1,20 @@
-//! Tests of accounts, sessions, teams and sharing with real nodes. Single sign-on is tested in the browser suite.
+//! Tests of accounts, sessions, teams and sharing with real nodes.
 
+mod address;
 mod claims;
 mod credentials;
 mod guessing;
+mod guests;
+mod holdings;
 mod links;
 mod matrix;
+mod quotas;
+mod recipients;
 mod replication;
 mod sharing;
 mod sites;
 mod sources;
+mod sso;
 mod teams;
 
 use std::{
@@ -19,10 +25,11 @@ use std::{
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use reqwest::{Method, StatusCode, header::SET_COOKIE};
+use ringtail_harness::client::USER_AGENT;
 use serde_json::{Value, json};
 use sha1::Sha1;
 
-use crate::support::{TestNode, binary_command, http_client_builder};
+use crate::support::{TestNode, binary_command, http_client_builder, with_fields};
 
 const PASSWORD: &str = "plum orbit lantern";
 const OTHER_PASSWORD: &str = "walnut harbor static";
@@ -71,7 +78,9 @@ struct Browser {
 
 impl Browser {
     fn new(node: &TestNode) -> Self {
-        let client = http_client_builder().pool_max_idle_per_host(0);
+        let client = http_client_builder()
+            .pool_max_idle_per_host(0)
+            .redirect(reqwest::redirect::Policy::none());
         Self {
             client: client.build().unwrap(),
             base: node.http.clone(),
@@ -182,6 +191,38 @@ impl Browser {
         format!("/api/v1/teams/{}", site["team"]["id"])
     }
 
+    /// Creates a team, and returns its path.
+    async fn add_team(&self) -> String {
+        let team = self
+            .post("/api/v1/teams", json!({"name": "Second"}))
+            .await
+            .ok();
+        format!("/api/v1/teams/{}", team["id"])
+    }
+
+    /// Creates a key for a site, and returns its secret.
+    async fn add_key(&self, site: &str, scope: &str) -> String {
+        let key = json!({"site": site, "scope": scope, "name": scope});
+        self.post("/api/v1/keys", key).await.ok()["secret"]
+            .as_str()
+            .unwrap()
+            .to_owned()
+    }
+
+    /// Creates a shared link to `shop.test`, and returns a client that uses it.
+    async fn add_link(&self, node: &TestNode, link: Value) -> Self {
+        let link = self.post("/api/v1/sites/shop.test/links", link).await.ok();
+        Self::with_key(
+            node,
+            link["url"]
+                .as_str()
+                .unwrap()
+                .split_once("token=")
+                .unwrap()
+                .1,
+        )
+    }
+
     /// Creates an invitation for the team or site at this path, and returns its token.
     async fn invite(&self, path: &str, invitation: Value) -> String {
         token_in(
@@ -225,6 +266,25 @@ async fn grant(node: &TestNode, path: &str, email: &str, role: &str) {
         )
         .await
         .ok();
+}
+
+/// Sends events with the operator's key, and returns how many were accepted. An event is a page view unless it has a name.
+async fn send_events(node: &TestNode, site: &str, events: impl IntoIterator<Item = Value>) -> u64 {
+    let view = json!({"name": "pageview", "url": format!("https://{site}/"), "visitor": "a", "user_agent": USER_AGENT});
+    let events = Vec::from_iter(
+        events
+            .into_iter()
+            .map(|fields| with_fields(view.clone(), fields)),
+    );
+    let receipt = operator(node)
+        .post("/api/v1/events", json!({"site": site, "events": events}))
+        .await;
+    receipt.body["accepted"].as_u64().unwrap_or_default()
+}
+
+/// Returns the id at the end of a team's path.
+fn team_id(path: &str) -> u64 {
+    path.rsplit('/').next().unwrap().parse().unwrap()
 }
 
 /// Returns the token of the link in a text.

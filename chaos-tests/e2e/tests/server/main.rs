@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::print_stderr)]
 
 mod accounts;
+mod acme;
 mod analyses;
 mod api;
 mod api_contract;

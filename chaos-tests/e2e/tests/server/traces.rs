@@ -21,7 +21,7 @@ use crate::support::{
     ring::{BROWSER, SITE, TIMEOUT, count, ring_of_three_with, send, wait_for_ring, wait_until},
 };
 
-/// All spans that were received so far.
+/// All spans that were received so far. Each also has the attributes of its resource.
 struct SpanStore(watch::Sender<Vec<Span>>);
 
 #[tonic::async_trait]
@@ -30,10 +30,15 @@ impl TraceService for SpanStore {
         &self,
         request: Request<ExportTraceServiceRequest>,
     ) -> Result<Response<ExportTraceServiceResponse>, Status> {
-        let resources = request.into_inner().resource_spans.into_iter();
-        let scopes = resources.flat_map(|resource| resource.scope_spans);
-        self.0
-            .send_modify(|spans| spans.extend(scopes.flat_map(|scope| scope.spans)));
+        for batch in request.into_inner().resource_spans {
+            let shared = batch.resource.unwrap().attributes;
+            let received = batch.scope_spans.into_iter().flat_map(|scope| scope.spans);
+            let received = received.map(|mut span| {
+                span.attributes.extend_from_slice(&shared);
+                span
+            });
+            self.0.send_modify(|spans| spans.extend(received));
+        }
         Ok(Response::new(ExportTraceServiceResponse::default()))
     }
 }
@@ -47,12 +52,13 @@ async fn start_collector() -> (String, watch::Receiver<Vec<Span>>) {
     (url, spans)
 }
 
+fn attribute_of(span: &Span, key: &str) -> Option<any_value::Value> {
+    let attribute = span.attributes.iter().find(|it| it.key == key)?;
+    attribute.value.clone()?.value
+}
+
 fn node_of(span: &Span) -> i64 {
-    let attribute = span
-        .attributes
-        .iter()
-        .find(|attribute| attribute.key == "node");
-    match attribute.unwrap().value.as_ref().unwrap().value {
+    match attribute_of(span, "node") {
         Some(any_value::Value::IntValue(node)) => node,
         _ => panic!("{span:?}"),
     }
@@ -171,4 +177,29 @@ async fn a_client_cannot_force_sampling() {
         spans.borrow()[0].status.as_ref().unwrap().message,
         "invalid_request"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_service_name_comes_from_the_standard_variables() {
+    for (name, attributes, expected) in [
+        ("", "", "ringtail"),
+        ("", "service.name=shop", "shop"),
+        ("stats", "service.name=shop", "stats"),
+    ] {
+        let (url, spans) = start_collector().await;
+        let environment = [
+            ("RINGTAIL_OTLP_ENDPOINT", url.as_str()),
+            ("RINGTAIL_TRACE_ONE_IN", "1"),
+            ("OTEL_SERVICE_NAME", name),
+            ("OTEL_RESOURCE_ATTRIBUTES", attributes),
+        ];
+        let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
+        let request = http_client().post(format!("{}/api/event", node.http));
+        assert_eq!(request.body("{").send().await.unwrap().status(), 400);
+        node.terminate().await;
+        assert_eq!(
+            attribute_of(&spans.borrow()[0], "service.name"),
+            Some(any_value::Value::StringValue(expected.to_owned()))
+        );
+    }
 }

@@ -130,8 +130,8 @@ impl Notifier for Alert {
         &self.mail
     }
 
-    fn remove_address(&mut self, address: &str) {
-        self.mail.retain(|other| other != address);
+    fn mail_mut(&mut self) -> &mut Vec<String> {
+        &mut self.mail
     }
 
     fn webhook_format(&self) -> Option<WebhookFormat> {

@@ -64,8 +64,8 @@ impl Notifier for MailedReport {
         &self.mail
     }
 
-    fn remove_address(&mut self, address: &str) {
-        self.mail.retain(|other| other != address);
+    fn mail_mut(&mut self) -> &mut Vec<String> {
+        &mut self.mail
     }
 
     fn webhook(&self) -> Option<&str> {

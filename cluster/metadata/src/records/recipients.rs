@@ -21,8 +21,8 @@ pub trait Notifier: Record + PartialEq + Send + Sync + 'static {
     /// Returns the recipients' email addresses.
     fn mail(&self) -> &[String];
 
-    /// Removes an email address from the recipients.
-    fn remove_address(&mut self, address: &str);
+    /// Returns a mutable reference to the recipients' email addresses.
+    fn mail_mut(&mut self) -> &mut Vec<String>;
 
     /// Returns the format that was chosen for the webhook, if any.
     fn webhook_format(&self) -> Option<WebhookFormat> {

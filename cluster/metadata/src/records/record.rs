@@ -102,6 +102,12 @@ impl SiteRecords {
         Stored::from_row(T::KIND, id, row)
     }
 
+    /// Returns the stored size of all records.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        self.rows.values().map(Bytes::len).sum()
+    }
+
     /// Returns the id of the next new record.
     pub(crate) const fn next_id(&self) -> u64 {
         self.revision + 1

@@ -1,6 +1,6 @@
 //! Shared links, which give others access to a site's dashboard.
 
-use ringtail_proto::UnixMillis;
+use ringtail_proto::{StoredGuestScope, UnixMillis};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -22,6 +22,9 @@ pub struct SharedLink {
     /// The Argon2 hash of the link's password. It needs feature level 7, because older nodes ignore it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_hash: Option<String>,
+    /// The limits of the link, or `None` if it was created before there were any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scope: Option<StoredGuestScope>,
 }
 
 impl Record for SharedLink {
@@ -48,6 +51,7 @@ impl SharedLink {
             secret_hash: SecretHash::of(&random),
             expires,
             password_hash: None,
+            scope: None,
         };
         (link, random)
     }

@@ -16,7 +16,7 @@ const TOKEN_BYTES_MAX: usize = 256;
 const SECRET_BYTES_MIN: usize = 16;
 
 /// A vendor's public id that names a site. Several sites can have the same id only if the vendor has
-/// [local ids](Vendor::has_local_ids).
+/// [local ids](Vendor::has_local_ids), or if the later site's team has proved its domain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VendorSource {
     /// The site that receives the events.

@@ -74,7 +74,8 @@ impl MetadataView {
 
     /// Returns the key that an actor stands for. Returns `None` without parent keys, because older nodes ignore that key when
     /// they apply a command.
-    pub(crate) fn key_of_actor(&self, actor: &str) -> Option<Arc<Key>> {
+    #[must_use]
+    pub fn key_of_actor(&self, actor: &str) -> Option<Arc<Key>> {
         let id = Key::id_of_actor(actor).filter(|_| self.has_feature(Feature::ParentKeys));
         self.stored_key(id?)
     }

@@ -1,17 +1,18 @@
-//! The effective quota and retention of a site.
+//! The effective quota and retention of a site, and the tenants that share its limits.
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
-use ringtail_proto::{Feature, Quota, SiteId};
+use ringtail_proto::{Feature, Quota, SiteId, Tenant};
 use serde_json::{Map, Value};
 
 use super::{MetadataView, sharded::Sharded};
 use crate::{
+    access::audit::AuditRecord,
     records::{
         cluster_record::{ClusterRecord as _, ClusterRow},
-        quota::QuotaRecord,
+        quota::{QuotaLevel, QuotaRecord},
         record::Stored,
         stored_config::StoredConfig,
     },
@@ -21,30 +22,38 @@ use crate::{
 /// The effective quotas, which are parsed when their records change.
 pub(super) struct ParsedQuotas {
     defaults: ArcSwap<Quota>,
-    /// The quotas of the sites that have a record of their own.
-    sites: Sharded<SiteId, (SiteId, Quota)>,
-    /// The sites in `sites` whose quota limits the retention.
-    with_retention: Mutex<BTreeSet<SiteId>>,
+    /// The quotas of the teams and sites that have a record of their own.
+    own: Sharded<QuotaLevel, Arc<OwnQuota>>,
+    /// The levels in `own` whose quota limits the retention.
+    with_retention: Mutex<BTreeSet<QuotaLevel>>,
+}
+
+struct OwnQuota {
+    effective: Quota,
+    overrides: Map<String, Value>,
 }
 
 impl ParsedQuotas {
     pub(super) fn new() -> Self {
         Self {
             defaults: ArcSwap::default(),
-            sites: Sharded::new(),
+            own: Sharded::new(),
             with_retention: Mutex::default(),
         }
     }
 
-    fn put_site(&self, site: SiteId, quota: Option<Quota>) {
-        match quota {
-            Some(quota) => self.sites.insert(site, (site, quota)),
-            None => self.sites.remove(&site),
-        };
-        if quota.is_some_and(|quota| quota.retention_days > 0) {
-            self.with_retention.lock().insert(site)
+    fn put(&self, level: QuotaLevel, quota: Option<OwnQuota>) {
+        if quota
+            .as_ref()
+            .is_some_and(|quota| quota.effective.retention_days > 0)
+        {
+            self.with_retention.lock().insert(level)
         } else {
-            self.with_retention.lock().remove(&site)
+            self.with_retention.lock().remove(&level)
+        };
+        match quota {
+            Some(quota) => self.own.insert(level, Arc::new(quota)),
+            None => self.own.remove(&level),
         };
     }
 }
@@ -53,21 +62,94 @@ impl MetadataView {
     /// Returns the quota of a site, or the ring's defaults if `site` is `None`.
     #[must_use]
     pub fn quota(&self, site: Option<SiteId>) -> Quota {
-        let quotas = &self.tables().quotas;
-        let own = site.and_then(|site| quotas.sites.get(&site));
-        own.map_or_else(|| **quotas.defaults.load(), |(_, quota)| quota)
+        self.quota_at(site.map_or(QuotaLevel::Ring, QuotaLevel::Site))
     }
 
-    /// Returns the limits that were set explicitly for a site, or for all sites.
+    /// Returns the limits that are in effect at a level.
     #[must_use]
-    pub fn quota_overrides(&self, site: Option<SiteId>) -> Map<String, Value> {
-        let stored = self.quota_record(site);
+    pub fn quota_at(&self, level: QuotaLevel) -> Quota {
+        let quotas = &self.tables().quotas;
+        let own = quotas
+            .own
+            .get(&level)
+            .or_else(|| quotas.own.get(&self.team_level(level)?));
+        own.map_or_else(|| **quotas.defaults.load(), |own| own.effective)
+    }
+
+    /// Returns the tenant that shares the limit with this name. A limit that is set for a site or team applies to it alone.
+    #[must_use]
+    pub fn tenant_of_limit(&self, member: Tenant, limit: &str) -> Tenant {
+        let sets_limit = |level| {
+            self.tables()
+                .quotas
+                .own
+                .get(&level)
+                .is_some_and(|own| own.overrides.contains_key(limit))
+        };
+        let wider = match member {
+            Tenant::Site(site) if !sets_limit(QuotaLevel::Site(site)) => {
+                self.team_of(site).map(Tenant::Team)
+            }
+            Tenant::Team(team) if !sets_limit(QuotaLevel::Team(team)) => {
+                self.sponsor_of(team).map(Tenant::User)
+            }
+            _ => None,
+        };
+        wider.map_or(member, |wider| self.tenant_of_limit(wider, limit))
+    }
+
+    /// Returns the tenant that shares the limit with this name, and a quota that has the value of that limit.
+    #[must_use]
+    pub fn share(&self, member: Tenant, limit: &str) -> (Tenant, Quota) {
+        let level = match member {
+            Tenant::Site(site) => QuotaLevel::Site(site),
+            Tenant::Team(team) => QuotaLevel::Team(team),
+            Tenant::User(_) | Tenant::Key(_) => QuotaLevel::Ring,
+        };
+        (self.tenant_of_limit(member, limit), self.quota_at(level))
+    }
+
+    /// Returns the sites that count against a tenant's limit, including deleted ones that can be restored.
+    #[must_use]
+    pub fn sites_sharing_limit(&self, tenant: Tenant, limit: &str) -> Vec<SiteId> {
+        let mut sites = self.sites_of(tenant);
+        sites.retain(|site| self.tenant_of_limit(Tenant::Site(*site), limit) == tenant);
+        sites
+    }
+
+    /// Returns the share of the audit log against which an actor's changes count, and its size.
+    pub(crate) fn audit_share(&self, actor: &str) -> (Option<SiteId>, u32) {
+        let site = self.key_of_actor(actor).and_then(|key| key.site);
+        let share = match site.map(|site| self.tenant_of_limit(Tenant::Site(site), "audit_records"))
+        {
+            None => AuditRecord::share_of_user(actor),
+            Some(Tenant::Team(id) | Tenant::User(id)) if self.has_feature(Feature::Tenants) => {
+                Some(AuditRecord::share_of_record(id))
+            }
+            Some(_) => site,
+        };
+        (share, self.quota(site).audit_records)
+    }
+
+    /// Returns the limits that were set explicitly at a level.
+    #[must_use]
+    pub fn quota_overrides(&self, level: QuotaLevel) -> Map<String, Value> {
+        let stored = self.quota_record(level);
         stored.map(|it| it.record.limits.0).unwrap_or_default()
     }
 
-    pub(crate) fn quota_record(&self, site: Option<SiteId>) -> Option<Stored<QuotaRecord>> {
-        let name = QuotaRecord::name(site);
-        self.tables().cluster_records.by_name(&name).ok()?
+    pub(crate) fn quota_record(&self, level: QuotaLevel) -> Option<Stored<QuotaRecord>> {
+        self.tables()
+            .cluster_records
+            .by_name(&level.record_name())
+            .ok()?
+    }
+
+    fn team_level(&self, level: QuotaLevel) -> Option<QuotaLevel> {
+        match level {
+            QuotaLevel::Site(site) => self.team_of(site).map(QuotaLevel::Team),
+            QuotaLevel::Ring | QuotaLevel::Team(_) => None,
+        }
     }
 
     /// Parses the quotas that depend on a cluster record that was just stored or removed.
@@ -75,21 +157,54 @@ impl MetadataView {
         if *row.kind != *QuotaRecord::KIND {
             return;
         }
-        let (quotas, defaults) = (&self.tables().quotas, self.quota_overrides(None));
-        let parse = |overrides: Map<String, Value>| -> Quota {
-            let limits = defaults.clone().into_iter().chain(overrides).collect();
-            // The records were validated before they entered the log.
-            StoredConfig(limits).parse().unwrap_or_default()
+        let (quotas, level) = (
+            &self.tables().quotas,
+            QuotaLevel::of_record(row.key.site, row.key.parent),
+        );
+        let levels = match level {
+            QuotaLevel::Ring => {
+                quotas.defaults.store(Arc::new(self.parse_quota(level)));
+                quotas.own.keys_where(|_| true)
+            }
+            QuotaLevel::Team(team) => self
+                .sites_of(Tenant::Team(team))
+                .into_iter()
+                .map(QuotaLevel::Site)
+                .chain([level])
+                .collect(),
+            QuotaLevel::Site(_) => vec![level],
         };
-        let mut sites = Vec::from_iter(row.key.site);
-        if sites.is_empty() {
-            quotas.defaults.store(Arc::new(parse(Map::new())));
-            quotas.sites.for_each(|(site, _)| sites.push(*site));
-        }
-        for site in sites {
-            let stored = self.quota_record(Some(site));
-            quotas.put_site(site, stored.map(|it| parse(it.record.limits.0)));
-        }
+        levels
+            .into_iter()
+            .for_each(|level| self.refresh_quota(level));
+    }
+
+    pub(super) fn refresh_quota(&self, level: QuotaLevel) {
+        let own = self.quota_record(level).map(|stored| OwnQuota {
+            effective: self.parse_quota(level),
+            overrides: stored.record.limits.0,
+        });
+        self.tables().quotas.put(level, own);
+    }
+
+    fn parse_quota(&self, level: QuotaLevel) -> Quota {
+        let of_team = self
+            .team_level(level)
+            .map(|team| self.quota_overrides(team))
+            .unwrap_or_default();
+        // A site keeps `suspended: false` after its own suspension has ended, which must not exempt it from that of its team.
+        let is_team_suspended = of_team.get("suspended") == Some(&Value::Bool(true));
+        let layers = [
+            self.quota_overrides(QuotaLevel::Ring),
+            of_team,
+            self.quota_overrides(level),
+        ];
+        // The records were validated before they entered the log.
+        let mut quota: Quota = StoredConfig(layers.into_iter().flatten().collect())
+            .parse()
+            .unwrap_or_default();
+        quota.suspended |= is_team_suspended;
+        quota
     }
 
     /// Returns a site's retention in days, or `None` if it is unlimited. It is the shorter of the site's own setting
@@ -150,7 +265,13 @@ impl MetadataView {
             tables.sites.for_each(|site| sites.push(site.id));
         } else {
             tables.retentions.for_each(|it| sites.push(it.site));
-            sites.extend(tables.quotas.with_retention.lock().iter());
+            for level in tables.quotas.with_retention.lock().iter() {
+                match *level {
+                    QuotaLevel::Site(site) => sites.push(site),
+                    QuotaLevel::Team(team) => sites.extend(self.sites_of(Tenant::Team(team))),
+                    QuotaLevel::Ring => {}
+                }
+            }
         }
         sites.sort_unstable();
         sites.dedup();
@@ -172,7 +293,11 @@ mod tests {
             id,
             made_by: String::new(),
             made_at: UnixMillis(0),
-            record: QuotaRecord { site, limits },
+            record: QuotaRecord {
+                site,
+                team: None,
+                limits,
+            },
         };
         view.put_cluster_record(ClusterRow {
             id,

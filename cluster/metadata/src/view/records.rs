@@ -58,13 +58,16 @@ impl MetadataView {
     }
 
     pub(crate) fn put_cluster_record(&self, row: ClusterRow) {
+        let former = self.tables().cluster_records.row(&row.kind, row.id).ok();
         let row = self.tables().cluster_records.put(row);
+        self.refresh_tenants(former.as_ref().unwrap_or(&row));
         self.refresh_exchange_rates(&row);
         self.refresh_quotas(&row);
     }
 
     pub(crate) fn remove_cluster_record(&self, id: u64) {
         if let Some(row) = self.tables().cluster_records.remove(id) {
+            self.refresh_tenants(&row);
             self.refresh_exchange_rates(&row);
             self.refresh_quotas(&row);
         }

@@ -7,8 +7,8 @@ use ringtail_metadata::{ClusterRecord, ClusterRecords, MetadataView, Stored};
 use ringtail_proto::{SiteId, UnixMillis};
 
 use crate::{
-    AccountLink, EmailAddress, Invitation, KeyCreator, LinkToken, MemberTarget, Membership,
-    Session, SessionCookie, TeamSite, User,
+    AccountLink, EmailAddress, Invitation, KeyCreator, LinkToken, MailRecipient, MemberTarget,
+    Membership, ProvedDomain, Session, SessionCookie, TeamSite, User,
 };
 
 /// A view of the account records. Create one for each request.
@@ -39,6 +39,50 @@ impl Directory {
     #[must_use]
     pub fn of_user<T: ClusterRecord>(&self, user: u64) -> Vec<Stored<T>> {
         self.0.of_parent(user, 0, usize::MAX).unwrap_or_default()
+    }
+
+    /// Returns the records of a team, oldest first.
+    #[must_use]
+    pub fn of_team<T: ClusterRecord>(&self, team: u64) -> Vec<Stored<T>> {
+        self.0.of_parent(team, 0, usize::MAX).unwrap_or_default()
+    }
+
+    /// Returns the proof of a domain, or else that of the nearest domain above it.
+    #[must_use]
+    pub fn proof_of(&self, domain: &str) -> Option<Stored<ProvedDomain>> {
+        std::iter::successors(Some(domain), |name| Some(name.split_once('.')?.1))
+            .find_map(|name| self.by_name(name))
+    }
+
+    /// Returns the unconfirmed recipient to whom this token was mailed.
+    #[must_use]
+    pub fn pending_recipient(&self, token: &str, now: UnixMillis) -> Option<Stored<MailRecipient>> {
+        let (id, secret) = LinkToken::split(token)?;
+        self.get::<MailRecipient>(id).filter(|it| {
+            it.record
+                .pending
+                .as_ref()
+                .is_some_and(|token| token.accepts(secret, now))
+        })
+    }
+
+    /// Returns the invitations that were mailed to an address and can still be accepted. It reads all invitations.
+    #[must_use]
+    pub fn invitations_to(&self, email: &EmailAddress, now: UnixMillis) -> Vec<Stored<Invitation>> {
+        let mut all = self.with_prefix::<Invitation>("");
+        all.retain(|it| {
+            it.record.email.as_ref() == Some(email)
+                && now < it.record.token.expires
+                && self.is_authorized(&it.record)
+        });
+        all
+    }
+
+    /// Returns the user who has this address and has confirmed it.
+    #[must_use]
+    pub fn confirmed_user(&self, email: &EmailAddress) -> Option<Stored<User>> {
+        self.user_by_email(email)
+            .filter(|user| user.record.is_email_confirmed)
     }
 
     /// Returns the records of a site, oldest first.
@@ -176,13 +220,20 @@ impl Directory {
     /// Returns the sites of which a user is a member, directly or through a team.
     #[must_use]
     pub fn sites_of_user(&self, user: u64) -> BTreeSet<SiteId> {
-        let memberships = self.of_user::<Membership>(user).into_iter();
-        let sites = memberships.flat_map(|it| match it.record.target {
+        self.of_user::<Membership>(user)
+            .into_iter()
+            .flat_map(|it| self.sites_of(it.record.target))
+            .collect()
+    }
+
+    /// Returns the sites of a team, or the site itself.
+    #[must_use]
+    pub fn sites_of(&self, target: MemberTarget) -> Vec<SiteId> {
+        match target {
             MemberTarget::Service => Vec::new(),
             MemberTarget::Team(team) => self.sites_of_team(team),
             MemberTarget::Site(site) => vec![site],
-        });
-        sites.collect()
+        }
     }
 
     /// Returns the records of the keys that a user has created.

@@ -33,6 +33,12 @@ impl EmailAddress {
         (address.len() <= ADDRESS_BYTES_MAX).then_some(Self(address))
     }
 
+    /// Returns the part after `@`.
+    #[must_use]
+    pub fn domain(&self) -> &str {
+        self.0.rsplit('@').next().unwrap_or_default()
+    }
+
     /// Returns the address as text.
     #[must_use]
     pub fn as_str(&self) -> &str {

@@ -20,9 +20,11 @@ pub use passwords::{PasswordError, PasswordWorkers};
 pub use records::{
     link::{AccountLink, Invitation, LinkPurpose, LinkToken},
     session::{SESSION_SECONDS_MAX, Session, SessionCookie},
-    team::{KeyCreator, MemberTarget, Membership, Team, TeamSite},
+    team::{KeyCreator, MemberTarget, Membership},
+    tenant::{MailRecipient, ProvedDomain, SiteDeletion},
     user::{SsoIdentity, TotpUse, User},
 };
+pub use ringtail_metadata::{Team, TeamSite};
 pub use secrets::random_hex;
 pub use sso::{SsoClaims, SsoClient, SsoOptions};
 pub use totp::{SecondFactor, TotpSecret};

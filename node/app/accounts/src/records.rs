@@ -3,6 +3,7 @@
 pub(crate) mod link;
 pub(crate) mod session;
 pub(crate) mod team;
+pub(crate) mod tenant;
 pub(crate) mod user;
 
 use ringtail_metadata::ClusterRecordKey;

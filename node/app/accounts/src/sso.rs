@@ -3,6 +3,8 @@
 //! The state, the nonce and the PKCE verifier are derived from one secret in the browser's cookie. Nodes store nothing
 //! during the flow, so any node can complete it.
 
+mod claims;
+
 use std::{
     error::Error,
     io,
@@ -10,21 +12,18 @@ use std::{
 };
 
 use openidconnect::{
-    AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndpointMaybeSet, EndpointNotSet,
-    EndpointSet, HttpRequest, HttpResponse, IssuerUrl, Nonce, OAuth2TokenResponse as _,
-    PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, Scope, TokenResponse as _,
-    core::{
-        CoreAuthenticationFlow, CoreClient, CoreIdToken, CoreIdTokenClaims, CoreProviderMetadata,
-        CoreUserInfoClaims,
-    },
+    AuthorizationCode, ClaimsVerificationError, ClientId, ClientSecret, CsrfToken,
+    EndpointMaybeSet, EndpointNotSet, EndpointSet, HttpRequest, HttpResponse, IssuerUrl, Nonce,
+    OAuth2TokenResponse as _, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, Scope,
+    SubjectIdentifier, TokenResponse as _,
+    core::{CoreAuthenticationFlow, CoreClient, CoreProviderMetadata, CoreUserInfoClaims},
 };
 use reqwest::redirect::Policy;
 use tokio::sync::{Mutex, OnceCell};
 
-use crate::{
-    EmailAddress,
-    secrets::{hash_hex, matches_hash},
-};
+pub use self::claims::SsoClaims;
+use self::claims::{ProviderClaims, ProviderToken};
+use crate::secrets::{hash_hex, matches_hash};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
@@ -41,6 +40,7 @@ type ProviderClient = CoreClient<
 >;
 
 /// The settings of the provider.
+#[derive(Default)]
 pub struct SsoOptions {
     /// The name on the sign-in button.
     pub name: String,
@@ -54,17 +54,14 @@ pub struct SsoOptions {
     pub redirect_url: String,
     /// Whether a person without an account gets one.
     pub creates_accounts: bool,
-}
-
-/// What the provider has confirmed about a person.
-#[derive(Debug)]
-pub struct SsoClaims {
-    /// The provider's id of the person.
-    pub subject: String,
-    /// The email address, if the provider has verified it.
-    pub email: Option<EmailAddress>,
-    /// The display name, which may be empty.
-    pub name: String,
+    /// Whether an address counts as verified although the provider does not say so.
+    pub trusts_addresses: bool,
+    /// The audiences that an ID token may have besides the client.
+    pub audiences: Vec<String>,
+    /// The domains whose addresses may sign on, in normalized form. An empty list allows all.
+    pub domains: Vec<String>,
+    /// Whether passwords are turned off.
+    pub is_required: bool,
 }
 
 /// A client of one provider. It makes no request until the first sign-in.
@@ -107,7 +104,7 @@ impl SsoClient {
     /// # Errors
     /// Returns a message if the provider's configuration cannot be read.
     pub async fn authorization_url(&self, secret: &str) -> Result<String, String> {
-        let (state, nonce) = (derive("state", secret), derive("nonce", secret));
+        let (state, nonce) = (Self::state(secret), derive("nonce", secret));
         let challenge = PkceCodeChallenge::from_code_verifier_sha256(&verifier(secret));
         let client = self.client().await?;
         let (url, ..) = client
@@ -140,39 +137,43 @@ impl SsoClient {
             .await
             .map_err(describe)?;
         let token = tokens.id_token().ok_or("the provider sent no ID token")?;
-        let claims = verified_claims(&client, token, secret)?;
-        // Some providers put the address only in their UserInfo response.
-        let mut profile = (
-            claims.email().cloned(),
-            claims.email_verified(),
-            claims.name().cloned(),
-        );
-        if profile.0.is_none() {
-            let request = client.user_info(
-                tokens.access_token().clone(),
-                Some(claims.subject().clone()),
-            );
-            let user: CoreUserInfoClaims = request
-                .map_err(describe)?
-                .request_async(&http)
-                .await
-                .map_err(describe)?;
-            profile = (
-                user.email().cloned(),
-                user.email_verified(),
-                user.name().cloned(),
-            );
+        let token: ProviderToken = token.to_string().parse().map_err(describe)?;
+        let verify = |client: &ProviderClient| {
+            verified_claims(client, &token, secret, &self.options.audiences)
+                .map(SsoClaims::of_token)
+        };
+        let mut claims = match verify(&client) {
+            // The provider may have replaced its signing key since the discovery.
+            Err(ClaimsVerificationError::SignatureVerification(_)) => {
+                *self.discovered.lock().await = None;
+                verify(&self.client().await?)
+            }
+            result => result,
         }
-        let (email, is_verified, name) = profile;
-        Ok(SsoClaims {
-            subject: claims.subject().to_string(),
-            email: email
-                .filter(|_| is_verified == Some(true))
-                .and_then(|email| EmailAddress::parse(&email)),
-            name: name
-                .and_then(|name| Some(name.get(None)?.to_string()))
-                .unwrap_or_default(),
-        })
+        .map_err(describe_verification)?;
+        claims.is_verified |= self.options.trusts_addresses;
+        // Some providers put the address, or its verification, only in their UserInfo response.
+        if claims.verified_email().is_none() {
+            let subject = Some(SubjectIdentifier::new(claims.subject.clone()));
+            let user: Result<CoreUserInfoClaims, String> = async {
+                client
+                    .user_info(tokens.access_token().clone(), subject)
+                    .map_err(describe)?
+                    .request_async(&http)
+                    .await
+                    .map_err(describe)
+            }
+            .await;
+            claims.add_user_info(user);
+            claims.is_verified |= self.options.trusts_addresses;
+        }
+        Ok(claims)
+    }
+
+    /// Returns the `state` parameter of the flow with this secret.
+    #[must_use]
+    pub fn state(secret: &str) -> String {
+        derive("state", secret)
     }
 
     /// Returns the cached result of the discovery. A failure is cached for a shorter time.
@@ -224,15 +225,32 @@ impl SsoClient {
 /// Verifies the signature, issuer, audience, expiry and nonce of an ID token.
 fn verified_claims<'a>(
     client: &ProviderClient,
-    token: &'a CoreIdToken,
+    token: &'a ProviderToken,
     secret: &str,
-) -> Result<&'a CoreIdTokenClaims, String> {
-    token
-        .claims(
-            &client.id_token_verifier(),
-            &Nonce::new(derive("nonce", secret)),
-        )
-        .map_err(describe)
+    audiences: &[String],
+) -> Result<&'a ProviderClaims, ClaimsVerificationError> {
+    let verifier = client
+        .id_token_verifier()
+        .set_other_audience_verifier_fn(|audience| audiences.contains(audience));
+    let claims = token.claims(&verifier, &Nonce::new(derive("nonce", secret)))?;
+    match claims.authorized_party() {
+        Some(party) if claims.audiences().len() > 1 && party != client.client_id() => {
+            Err(ClaimsVerificationError::Other(format!(
+                "the token was issued to the client {:?}",
+                party.as_str()
+            )))
+        }
+        _ => Ok(claims),
+    }
+}
+
+fn describe_verification(error: ClaimsVerificationError) -> String {
+    match error {
+        ClaimsVerificationError::InvalidAudience(_) => {
+            format!("{error}; check oidc_client_id and oidc_audiences")
+        }
+        error => describe(error),
+    }
 }
 
 fn derive(purpose: &str, secret: &str) -> String {
@@ -252,8 +270,8 @@ fn describe(error: impl Error) -> String {
 #[cfg(test)]
 mod tests {
     use openidconnect::{
-        Audience, EmptyAdditionalClaims, StandardClaims, SubjectIdentifier,
-        core::{CoreHmacKey, CoreJwsSigningAlgorithm},
+        Audience, EmptyAdditionalClaims, StandardClaims,
+        core::{CoreHmacKey, CoreIdToken, CoreIdTokenClaims, CoreJwsSigningAlgorithm},
     };
     use serde_json::json;
 
@@ -305,12 +323,27 @@ mod tests {
             ClientSecret::new("secret".to_owned()),
         );
         let client = CoreClient::from_provider_metadata(provider, id, Some(secret));
-        let is_accepted = |token: &CoreIdToken| verified_claims(&client, token, "flow").is_ok();
+        let is_accepted = |token: &CoreIdToken| {
+            verified_claims(
+                &client,
+                &token.to_string().parse().unwrap(),
+                "flow",
+                &["project".to_owned()],
+            )
+            .is_ok()
+        };
         let genuine = token("secret", json!({}));
         assert!(is_accepted(&genuine) && !is_accepted(&token("other secret", json!({}))));
+        assert!(is_accepted(&token(
+            "secret",
+            json!({"aud": ["client", "project"]})
+        )));
         for changes in [
             json!({"iss": "https://evil.test"}),
             json!({"aud": "other"}),
+            json!({"aud": "project"}),
+            json!({"aud": ["client", "other"]}),
+            json!({"aud": ["client", "project"], "azp": "project"}),
             json!({"exp": 1}),
             json!({"nonce": "other"}),
         ] {

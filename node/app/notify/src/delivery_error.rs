@@ -10,9 +10,9 @@ use crate::untrusted_text::sanitize;
 #[derive(Clone, Debug)]
 pub struct DeliveryError {
     /// The reason, as one short line.
-    pub(crate) message: String,
+    pub message: String,
     /// True if retrying would fail in the same way.
-    pub(crate) is_permanent: bool,
+    pub is_permanent: bool,
     /// The delay that the receiver requested before the next attempt.
     pub(crate) retry_after: Duration,
 }

@@ -22,7 +22,7 @@ mod webhook_body;
 pub use delivery_error::DeliveryError;
 pub use email::{Email, EmailBlock, EmailFigure, EmailLine, EmailLinks};
 pub use error::NotifyError;
-pub use mail::{MailOptions, Mailer, SmtpSecurity};
+pub use mail::{MailOptions, Mailer, OAuthOptions, SmtpSecret, SmtpSecurity, is_loopback_url};
 pub use outbound::{AllowedTargets, read_body};
 pub use signing::{SigningKey, WebhookSecret};
 pub use transport::{NotificationTransport, OutgoingNotice};

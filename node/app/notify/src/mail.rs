@@ -1,28 +1,36 @@
 //! Sends email through the operator's SMTP server. This is the only module that uses lettre.
 
+mod login;
+mod oauth;
 mod smtp;
 
 use jiff::Timestamp;
 use lettre::{
     Address, Message,
     message::{
-        Mailbox, MessageBuilder, MultiPart,
-        header::{ContentType, HeaderName, HeaderValue},
+        Body, Mailbox, MessageBuilder, MultiPart,
+        header::{ContentTransferEncoding, ContentType, HeaderName, HeaderValue, MIME_VERSION_1_0},
     },
     transport::smtp::{
-        authentication::Credentials,
         client::{Certificate, CertificateStore, TlsParameters},
         extension::ClientId,
     },
 };
 use reqwest::Url;
 
-use self::smtp::SmtpClient;
+use self::{login::SmtpLogin, smtp::SmtpClient};
 use crate::{
     Email, EmailLinks, NotifyError, delivery_error::DeliveryError, untrusted_text::one_line,
 };
 
 pub(crate) use self::smtp::ATTEMPT_MAX;
+pub use self::{
+    login::SmtpSecret,
+    oauth::{OAuthOptions, is_loopback_url},
+};
+
+/// The longest line of an email, without its line break (RFC 5322, section 2.1.1).
+const LINE_BYTES_MAX: usize = 998;
 
 /// The encryption of the connection to the SMTP server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,8 +52,8 @@ pub struct MailOptions {
     pub port: u16,
     /// The encryption of the connection.
     pub security: SmtpSecurity,
-    /// The user name and password.
-    pub login: Option<(String, String)>,
+    /// The user name and its secret.
+    pub login: Option<(String, SmtpSecret)>,
     /// CA certificates (PEM) to verify the server with, instead of the system's.
     pub authorities: Option<Vec<u8>>,
     /// The sender, as `stats@example.org` or `Name <stats@example.org>`.
@@ -72,7 +80,7 @@ impl Mailer {
     ///
     /// # Errors
     ///
-    /// Fails if the sender address or the certificates are invalid, or if a password would be sent unencrypted.
+    /// Fails if the sender address or the certificates are invalid, or if a secret would be sent unencrypted.
     pub fn new(options: MailOptions) -> Result<Self, NotifyError> {
         let mut from: Mailbox = options.from.parse().map_err(|error| {
             NotifyError::invalid(format!(
@@ -96,7 +104,10 @@ impl Mailer {
             port: options.port,
             security: options.security,
             tls,
-            credentials: options.login.map(Credentials::from),
+            login: options
+                .login
+                .map(|(user, secret)| SmtpLogin::new(user, secret))
+                .transpose()?,
         };
         Ok(Self { client, from })
     }
@@ -115,32 +126,45 @@ impl Mailer {
 
     /// Sends a plain-text email that is not about a site, such as a password link.
     ///
+    /// `id` is the local part of the `Message-ID`. Pass the same one in each attempt, so that mail clients show a duplicate
+    /// only once.
+    ///
     /// # Errors
     ///
     /// Returns the reason if the address is invalid or the server does not accept the email.
-    pub async fn send_text(&self, to: &str, subject: &str, text: String) -> Result<(), String> {
-        let id = format!(
-            "<{}@{}>",
-            Timestamp::now().as_nanosecond(),
-            self.from.email.domain()
-        );
-        let builder = self.builder(to, subject).map_err(|error| error.message)?;
-        let message = builder
-            .message_id(Some(id))
-            .header(ContentType::TEXT_PLAIN)
-            .body(text);
-        let message = message.map_err(|error| error.to_string())?;
-        self.client
-            .send(&message)
-            .await
-            .map_err(|error| error.message)
+    pub async fn send_text(
+        &self,
+        id: &str,
+        to: &str,
+        subject: &str,
+        text: String,
+    ) -> Result<(), DeliveryError> {
+        let message = self
+            .text_message(id, to, subject, text)
+            .map_err(DeliveryError::permanent)?;
+        self.client.send(&message).await
     }
 
-    fn builder(&self, to: &str, subject: &str) -> Result<MessageBuilder, NotifyError> {
+    fn text_message(
+        &self,
+        id: &str,
+        to: &str,
+        subject: &str,
+        text: String,
+    ) -> Result<Message, NotifyError> {
+        self.builder(id, to, subject)?
+            .header(MIME_VERSION_1_0)
+            .header(ContentType::TEXT_PLAIN)
+            .body(text_body(text))
+            .map_err(NotifyError::internal)
+    }
+
+    fn builder(&self, id: &str, to: &str, subject: &str) -> Result<MessageBuilder, NotifyError> {
         Ok(Message::builder()
             .from(self.from.clone())
             .to(parse_address(to)?.into())
             .subject(one_line(subject))
+            .message_id(Some(format!("<{id}@{}>", self.from.email.domain())))
             // This header suppresses out-of-office replies (RFC 3834).
             .raw_header(header("Auto-Submitted", "auto-generated")))
     }
@@ -152,13 +176,8 @@ impl Mailer {
         headers: &MailHeaders<'_>,
     ) -> Result<Message, NotifyError> {
         let mut message = self
-            .builder(headers.to, &email.subject)?
-            .date(headers.date.into())
-            .message_id(Some(format!(
-                "<{}@{}>",
-                headers.id,
-                self.from.email.domain()
-            )));
+            .builder(headers.id, headers.to, &email.subject)?
+            .date(headers.date.into());
         // Parsing encodes the URL as ASCII.
         if let Some(url) = links
             .unsubscribe
@@ -176,6 +195,23 @@ impl Mailer {
         }
         let bodies = MultiPart::alternative_plain_html(email.text(links), email.html(links));
         message.multipart(bodies).map_err(NotifyError::internal)
+    }
+}
+
+/// Leaves the text unencoded if every server accepts it so. lettre would encode any line of more than 76 bytes, which
+/// splits a link for readers that do not decode the email.
+fn text_body(text: String) -> Body {
+    let is_plain = |line: &str| {
+        line.len() <= LINE_BYTES_MAX && line.bytes().all(|byte| matches!(byte, b'\t' | b' '..=b'~'))
+    };
+    if text.lines().all(is_plain) {
+        let lines: Vec<&str> = text.lines().collect();
+        Body::dangerous_pre_encoded(
+            lines.join("\r\n").into_bytes(),
+            ContentTransferEncoding::SevenBit,
+        )
+    } else {
+        Body::new(text)
     }
 }
 
@@ -264,9 +300,8 @@ mod tests {
         }
     }
 
-    #[test]
-    fn subject_cannot_inject_a_header() {
-        let mailer = Mailer::new(MailOptions {
+    fn mailer() -> Mailer {
+        Mailer::new(MailOptions {
             host: "127.0.0.1".to_owned(),
             port: 0,
             security: SmtpSecurity::None,
@@ -274,7 +309,37 @@ mod tests {
             authorities: None,
             from: "Stats <stats@example.org>".to_owned(),
             public_url: None,
-        });
+        })
+        .unwrap()
+    }
+
+    #[test]
+    fn text_email_is_well_formed_and_keeps_its_link_on_one_line() {
+        let formatted = |text: String| {
+            let message = mailer().text_message("link-7", "a@example.org", "Hello", text);
+            String::from_utf8(message.unwrap().formatted()).unwrap()
+        };
+        let link = format!("https://stats.example/-/link#{}", "a".repeat(90));
+        let email = formatted(format!("Open this link:\n\n{link}\n\nThank you.\n"));
+        for line in [
+            "MIME-Version: 1.0",
+            "Message-ID: <link-7@example.org>",
+            "Content-Transfer-Encoding: 7bit",
+            &link,
+        ] {
+            assert!(email.split("\r\n").any(|it| it == line), "{line}: {email}");
+        }
+        for text in ["Grüße".to_owned(), "a".repeat(LINE_BYTES_MAX + 1)] {
+            let email = formatted(text);
+            assert!(
+                email.is_ascii() && email.lines().all(|line| line.len() <= 78),
+                "{email}"
+            );
+        }
+    }
+
+    #[test]
+    fn subject_cannot_inject_a_header() {
         let email = Email {
             subject: "a\r\nBcc: b@example.org\r\n\r\nbody".to_owned(),
             site: String::new(),
@@ -282,8 +347,7 @@ mod tests {
             blocks: Vec::new(),
             footer: String::new(),
         };
-        let message = mailer
-            .unwrap()
+        let message = mailer()
             .message(
                 &email,
                 &EmailLinks::default(),

@@ -1,8 +1,8 @@
 //! Delivery of notices by email and webhook.
 
 use jiff::Timestamp;
-use ringtail_metadata::{Alert, MetadataError, Notice, Notifier, Site, Stored};
-use ringtail_proto::{ErrorKind, SiteId};
+use ringtail_metadata::{Alert, MetadataError, MetadataView, Notice, Notifier, Site, Stored};
+use ringtail_proto::{ErrorKind, SiteId, Tenant};
 
 use crate::{
     Email, EmailLinks, Mailer, NotifyError, SigningKey, WebhookClient,
@@ -79,8 +79,10 @@ impl NotificationTransport {
     }
 
     /// Counts an attempt and returns true, or returns false if the site has used up its attempts for this hour.
-    pub fn try_count_attempt(&self, site: SiteId, now: Timestamp) -> bool {
-        self.quota.try_acquire(site, now)
+    pub fn try_count_attempt(&self, view: &MetadataView, site: SiteId, now: Timestamp) -> bool {
+        let (tenant, quota) = view.share(Tenant::Site(site), "notifications_per_hour");
+        self.quota
+            .try_acquire(tenant, quota.notifications_per_hour, now)
     }
 
     /// Posts a test notice to an alert's webhook, once. Returns the reason if the delivery failed.
@@ -90,13 +92,14 @@ impl NotificationTransport {
     /// Fails if the alert has no webhook, or if the site has used up its attempts for this hour.
     pub async fn send_test(
         &self,
+        view: &MetadataView,
         outgoing: &OutgoingNotice<'_, Alert>,
     ) -> Result<Option<String>, NotifyError> {
         if outgoing.owner.record.webhook.is_none() {
             return Err(NotifyError::invalid("the alert has no webhook"));
         }
         let now = outgoing.notice.at;
-        if !self.try_count_attempt(outgoing.site.id, now) {
+        if !self.try_count_attempt(view, outgoing.site.id, now) {
             let message = "the site has sent too many notifications in this hour";
             return Err(NotifyError::new(ErrorKind::RateLimited, message));
         }

@@ -115,7 +115,7 @@ impl UnsubscribeLink {
             return Ok(());
         };
         let remove = |mut record: T| {
-            record.remove_address(address);
+            record.mail_mut().retain(|other| other != address);
             record
         };
         let actor = Actor::new("email recipient");

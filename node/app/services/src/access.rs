@@ -1,6 +1,7 @@
 //! Authentication and authorization of API callers.
 
 mod caller;
+mod guests;
 mod lease;
 mod sessions;
 mod sign_in_links;
@@ -19,6 +20,7 @@ use self::lease::MetadataLease;
 use crate::{error::ApiError, quotas::Shares};
 
 pub use caller::{AccountCaller, ApiCaller, CallerSites};
+pub(crate) use guests::not_shared;
 pub use sign_in_links::{LIFETIME, SignInLinks};
 pub use sign_in_routing::SignInService;
 
@@ -128,9 +130,11 @@ impl AccessControl {
         Directory::new(&self.metadata_view)
     }
 
-    /// Counts an administrative change against the quota of the caller's site or user.
-    pub fn count_change(&self, caller: &ApiCaller) -> Result<(), ApiError> {
-        self.shares.count_change(caller, self.now())
+    /// Counts an administrative change against the quota of the caller, or of the site that it changes.
+    pub fn count_change(&self, caller: &ApiCaller, domain: Option<&str>) -> Result<(), ApiError> {
+        let site = domain.and_then(|domain| self.site(caller, Scope::Admin, domain).ok());
+        self.shares
+            .count_change(caller, site.map(|site| site.id), self.now())
     }
 
     /// Fails if the site is suspended or deleted.

@@ -3,11 +3,16 @@
 //! A flow can need several writes. They are ordered so that a crash in between never grants more than was intended: a
 //! link is removed before it takes effect, and `sweep` removes what a revoked member leaves behind.
 
+mod address;
+mod domains;
+mod emails;
+mod holdings;
 mod invitations;
 mod links;
 mod mail;
 mod members;
 mod profile;
+mod recipients;
 mod sign_in;
 mod sites;
 mod sso;
@@ -22,17 +27,19 @@ use ringtail_accounts::{Directory, DomainProver, EmailAddress, PasswordError, Ss
 use ringtail_api_model::{ErrorCode, SignInOptions, SignUpMode};
 use ringtail_metadata::{Actor, ClusterRecord, MetadataError, Stored};
 use ringtail_proto::{ErrorKind, UnixMillis};
-use tokio::sync::{Mutex, MutexGuard, Semaphore};
+use tokio::sync::{Mutex, MutexGuard};
 
 use self::throttle::Throttles;
 use crate::{
     admin::{AUDIT_REASON, AdminService},
     error::ApiError,
+    quotas::QuotaService,
 };
 
-pub use mail::AccountMailer;
+pub use holdings::kept_kinds;
+pub use mail::{AccountMailer, MailError};
 pub use members::TargetName;
-pub use sso::SsoOutcome;
+pub use sso::{SsoFlow, SsoOutcome};
 
 /// The node's settings for accounts.
 pub struct AccountOptions {
@@ -45,7 +52,7 @@ pub struct AccountOptions {
     pub sso: Option<SsoClient>,
     /// Checks proofs of domains.
     pub prover: DomainProver,
-    /// The number of sites beyond which only an operator can add more to a team.
+    /// The default of the quota `sites`.
     pub sites_per_team_max: usize,
 }
 
@@ -62,15 +69,19 @@ pub struct RequestOrigin {
 #[derive(Clone)]
 pub struct AccountService {
     admin: AdminService,
+    quotas: QuotaService,
     options: Arc<AccountOptions>,
     throttles: Arc<Throttles>,
-    /// One permit for each email that is being sent.
-    mail_permits: Arc<Semaphore>,
+    mail_queue: Arc<mail::MailQueue>,
     changes: Arc<Mutex<()>>,
 }
 
 impl AccountService {
-    pub(crate) fn new(admin: AdminService, options: Arc<AccountOptions>) -> Self {
+    pub(crate) fn new(
+        admin: AdminService,
+        quotas: QuotaService,
+        options: Arc<AccountOptions>,
+    ) -> Self {
         let [
             first,
             second,
@@ -87,8 +98,9 @@ impl AccountService {
         Self {
             throttles: Arc::new(Throttles::new(seed, Arc::clone(&admin.clock))),
             admin,
+            quotas,
             options,
-            mail_permits: Arc::new(Semaphore::new(mail::CONCURRENT_MAX)),
+            mail_queue: Arc::default(),
             changes: Arc::default(),
         }
     }
@@ -103,8 +115,28 @@ impl AccountService {
                 .sso
                 .as_ref()
                 .map(|sso| sso.options.name.clone()),
+            sso_required: self.is_sso_required(),
             has_accounts: self.directory().has_users(),
         }
+    }
+
+    fn is_sso_required(&self) -> bool {
+        self.options
+            .sso
+            .as_ref()
+            .is_some_and(|sso| sso.options.is_required)
+    }
+
+    /// Fails if passwords are turned off.
+    fn check_passwords_allowed(&self) -> Result<(), ApiError> {
+        if self.is_sso_required() {
+            return Err(ApiError::new(
+                ErrorKind::Forbidden,
+                "this service requires single sign-on",
+            )
+            .with_code(ErrorCode::SsoRequired));
+        }
+        Ok(())
     }
 
     fn directory(&self) -> Directory {

@@ -5,15 +5,16 @@ mod claims;
 mod documents;
 mod input;
 mod keys;
+mod links;
 mod records;
 mod settings_pusher;
 mod sources;
 
 use std::sync::Arc;
 
-use ringtail_accounts::PasswordWorkers;
+use ringtail_accounts::{PasswordWorkers, User};
 use ringtail_api_model::{
-    GoalDocument, NewGoal, PageParameters, SiteDocument, SiteList, SitePatch,
+    GoalDocument, GuestReport, NewGoal, PageParameters, SiteDocument, SiteList, SitePatch,
 };
 use ringtail_metadata::{
     CommandOutcome, Domain, GoalCondition, GoalId, Metadata, MetadataCommand, MetadataError,
@@ -29,8 +30,9 @@ use crate::{
     reprocess::ReprocessService,
 };
 
-pub(crate) use documents::describe_team;
+pub(crate) use claims::{check_proof, is_subdomain};
 use documents::{describe_goal, describe_site};
+pub(crate) use documents::{describe_team, user_of_actor};
 pub(crate) use input::host_of;
 pub(crate) use records::segment_filters;
 pub use records::{EditableRecord, RecordDocument};
@@ -147,6 +149,17 @@ impl AdminService {
         for name in name.iter().chain(aliases.iter().flatten()) {
             claims::check(&self.metadata_view, caller, &site, name)?;
         }
+        let mut config = input::config_patch(&change);
+        let lacks_scope = change.public == Some(true)
+            && !site.config.public
+            && site.config.public_scope.is_none();
+        if (lacks_scope || change.public_scope.is_some())
+            && let Some(scope) = self
+                .checked_scope(site.id, change.public_scope.as_ref())
+                .await?
+        {
+            config.insert("public_scope".to_owned(), serde_json::json!(scope));
+        }
         let site = site.id;
         if change.keep_visits == Some(true) && !self.metadata_view.keeps_visits(site) {
             let message =
@@ -188,7 +201,7 @@ impl AdminService {
             )
             .await?;
         }
-        let config = input::config_patch(&change);
+
         self.metadata
             .patch_site_config::<SiteConfig>(site, &config, &caller.actor(), AUDIT_REASON)
             .await?;
@@ -259,12 +272,21 @@ impl AdminService {
     /// Lists the goals of a site.
     pub fn goals(&self, caller: &ApiCaller, domain: &str) -> Result<Vec<GoalDocument>, ApiError> {
         let site = self.access.viewable_site(caller, domain)?;
+        if self
+            .access
+            .require_report(caller, GuestReport::Goals)
+            .is_err()
+        {
+            return Ok(Vec::new());
+        }
         let goals = site.settings.goals.iter();
         Ok(goals
             .map(|goal| describe_goal(goal, &site))
-            // A shared link does not reveal the names of keys or users.
             .map(|goal| GoalDocument {
-                made_by: goal.made_by.filter(|_| !caller.is_guest()),
+                made_by: goal
+                    .made_by
+                    .filter(|_| !caller.is_guest())
+                    .map(|name| self.creator_name(name)),
                 ..goal
             })
             .collect())
@@ -294,6 +316,16 @@ impl AdminService {
 
     pub(crate) fn document(&self, caller: &ApiCaller, site: &Site) -> SiteDocument {
         describe_site(&self.metadata_view, caller, site)
+    }
+
+    /// Returns the name under which the creator of a record is shown. That of a deleted account has no address.
+    fn creator_name(&self, made_by: String) -> String {
+        match user_of_actor(&made_by) {
+            Some(user) if self.access.directory().get::<User>(user).is_none() => {
+                format!("user {user} (deleted)")
+            }
+            _ => made_by,
+        }
     }
 
     pub(crate) fn site(&self, site: SiteId) -> Result<Arc<Site>, ApiError> {
@@ -326,6 +358,7 @@ fn needs_owner(change: &SitePatch) -> bool {
         || change.archive_days.is_some()
         || change.keep_visits.is_some()
         || change.public.is_some()
+        || change.public_scope.is_some()
         || change.embed_origins.is_some()
 }
 

@@ -2,6 +2,7 @@
 //! the explanations of visits that the report engine cannot give.
 
 mod drops;
+mod guests;
 mod rules;
 
 use std::sync::Arc;
@@ -69,6 +70,17 @@ impl AnalysisService {
     ) -> Result<T, ApiError> {
         let reports = &self.reports;
         let site = reports.authorize(caller, &request.scope.site_id, request.scope.generation)?;
+        let _permit = reports.admit(caller, Some(site.id)).await?;
+        if let Some(scope) = reports.access.guest_scope(caller)? {
+            guests::prepare(
+                &scope,
+                &reports.access.metadata_view.records(site.id),
+                &mut request,
+            )?;
+            let mut response = traced(site.id, reports.analyze_internal(&site, request)).await?;
+            guests::finish(&scope, &mut response);
+            return T::from_analysis(response);
+        }
         let AnalysisOptions::Visits(options) = &mut request.options else {
             return traced(site.id, reports.analyze_internal(&site, request)).await;
         };

@@ -23,11 +23,7 @@ use ringtail_proto::{ErrorKind, Vendor};
 use tokio::time::{Instant, timeout_at};
 use tonic::Code;
 
-use crate::{
-    access::ApiCaller,
-    error::ApiError,
-    reports::{ReportService, traced},
-};
+use crate::{access::ApiCaller, error::ApiError, reports::ReportService};
 
 /// The time limit for all queries of one call. Google's clients wait for 60 seconds.
 const CALL_TIMEOUT: Duration = Duration::from_secs(50);
@@ -124,6 +120,7 @@ impl DataApiService {
         };
         Ok(SiteBackend {
             reports: &self.reports,
+            caller: caller.clone(),
             property: PropertyInfo {
                 domain: site.domain.to_string(),
                 now: now.to_zoned(zone),
@@ -141,6 +138,7 @@ impl DataApiService {
 /// Runs the queries of one authorized call.
 struct SiteBackend<'a> {
     reports: &'a ReportService,
+    caller: ApiCaller,
     site: Arc<Site>,
     property: PropertyInfo,
     deadline: Instant,
@@ -203,7 +201,7 @@ impl SiteBackend<'_> {
         query: StatsRequest,
         deadline: Instant,
     ) -> Result<StatsResponse, DataApiError> {
-        let report = traced(self.site.id, self.reports.query_internal(&self.site, query));
+        let report = self.reports.query_for(&self.caller, &self.site, query);
         let Ok(report) = timeout_at(deadline, report).await else {
             let message =
                 format!("the call did not finish within {CALL_TIMEOUT:?}; narrow the date range");

@@ -5,6 +5,7 @@ mod job;
 
 use std::sync::Arc;
 
+use ringtail_accounts::SiteDeletion;
 use ringtail_api_model::{
     ErasureDocument, ErasureKind, ErasureList, ErasurePhase, MemberRole, NewErasure,
     NodePurgeDocument, TextId,
@@ -12,16 +13,17 @@ use ringtail_api_model::{
 use ringtail_gateway::hash_client_id;
 use ringtail_membership::NodeHealthMonitor;
 use ringtail_metadata::{
-    CommandOutcome, Domain, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject,
-    Metadata, MetadataCommand, MetadataError, Scope, Site,
+    ClusterRecord as _, CommandOutcome, Domain, Erasure, ErasureId, ErasureLocation, ErasureStage,
+    ErasureSubject, Metadata, MetadataCommand, MetadataError, Scope, Site,
 };
-use ringtail_proto::{ErrorKind, SiteId, subject_hash};
+use ringtail_proto::{ErrorKind, Feature, SiteId, Tenant, subject_hash};
 
 use crate::{
     access::{AccessControl, ApiCaller},
     admin::AUDIT_REASON,
     error::ApiError,
     mirror::MirrorService,
+    quotas::QuotaService,
     quotas::{ResourceUse, SharePermit, SharedResource},
     reprocess::ReprocessService,
     shared_sources::end_defaults_of_site,
@@ -33,6 +35,8 @@ pub(crate) use job::{ErasureJob, Residue, SEARCHES_MAX, redacted_rules};
 /// The number of unfinished deletions of sites beyond which only an operator can start another. The remaining erasures
 /// stay available for people.
 const DELETIONS_MAX: usize = ringtail_metadata::ERASURES_MAX / 4;
+/// The maximum number of unfinished deletions per user.
+const DELETIONS_PER_USER_MAX: usize = DELETIONS_MAX / 4;
 
 /// Erases people and deletes sites.
 #[derive(Clone)]
@@ -41,6 +45,7 @@ pub struct ErasureService {
     pub access: AccessControl,
     pub(crate) metadata: Metadata,
     pub(crate) reprocess: ReprocessService,
+    pub(crate) quotas: QuotaService,
     pub(crate) mirror_service: MirrorService,
     pub(crate) node_health: Arc<NodeHealthMonitor>,
 }
@@ -92,13 +97,24 @@ impl ErasureService {
     ) -> Result<SharePermit, ApiError> {
         let mut others = self.metadata.view().erasures();
         others.retain(|it| it.is_open() && (it.site, &it.subject) != (site, subject));
+        let tenant = |site| {
+            self.access
+                .metadata_view
+                .tenant_of_limit(Tenant::Site(site), "erasures")
+        };
         let stored = ResourceUse {
-            own: others.iter().filter(|it| it.site == site).count(),
+            own: others
+                .iter()
+                .filter(|it| tenant(it.site) == tenant(site))
+                .count(),
             total: others.len(),
         };
-        self.access
-            .shares
-            .acquire_with_existing_use(SharedResource::Erasures, caller, stored)
+        self.access.shares.acquire_with_existing_use(
+            SharedResource::Erasures,
+            caller,
+            Some(site),
+            stored,
+        )
     }
 
     /// Deletes a site and all of its data. Its domain becomes available immediately.
@@ -107,14 +123,15 @@ impl ErasureService {
         caller: &ApiCaller,
         domain: &str,
     ) -> Result<ErasureDocument, ApiError> {
-        let site = self.site_to_delete(caller, domain).await?;
-        self.check_room_for_deletion(caller)?;
+        let site = self.prepare_deletion(caller, domain).await?;
+        self.admit_deletion(caller, site).await?;
         end_defaults_of_site(&self.metadata, site, &caller.actor()).await?;
         self.begin(caller, MetadataCommand::DeleteSite { site })
             .await
     }
 
-    async fn site_to_delete(&self, caller: &ApiCaller, domain: &str) -> Result<SiteId, ApiError> {
+    /// Authorizes the deletion of a site, and stores its usage.
+    async fn prepare_deletion(&self, caller: &ApiCaller, domain: &str) -> Result<SiteId, ApiError> {
         self.metadata.read_barrier().await?;
         let site = self
             .access
@@ -128,15 +145,54 @@ impl ErasureService {
             );
             return Err(ApiError::new(ErrorKind::NotFound, message));
         }
+        match self.quotas.keep_usage(site.id, &caller.actor()).await {
+            // The operator must be able to delete a site whose data is lost.
+            Err(error) if caller.is_operator() => {
+                tracing::warn!(site = %site.id, %error, "the usage of the deleted site is not kept")
+            }
+            kept => kept?,
+        }
         Ok(site.id)
     }
 
-    fn check_room_for_deletion(&self, caller: &ApiCaller) -> Result<(), ApiError> {
-        if caller.is_operator() || self.open_deletions() < DELETIONS_MAX {
+    /// Checks that there is room for a user's deletion, and records who asked for it.
+    async fn admit_deletion(&self, caller: &ApiCaller, site: SiteId) -> Result<(), ApiError> {
+        if caller.is_operator() {
             return Ok(());
         }
-        let message = "too many sites are being deleted; try again later";
-        Err(ApiError::new(ErrorKind::RateLimited, message))
+        let (user, view) = (caller.require_account()?.user, self.metadata.view());
+        let own = view
+            .erasures()
+            .iter()
+            .filter(|it| it.is_open() && self.has_deleted(user, it.site))
+            .count();
+        if own >= DELETIONS_PER_USER_MAX || self.open_deletions() >= DELETIONS_MAX {
+            let message = "too many sites are being deleted; try again later";
+            return Err(ApiError::new(ErrorKind::RateLimited, message));
+        }
+        if view.has_feature(Feature::Tenants) && !self.has_deleted(user, site) {
+            self.metadata
+                .insert_cluster_record(SiteDeletion { site, user }, &caller.actor(), "")
+                .await?;
+        }
+        Ok(())
+    }
+
+    fn has_deleted(&self, user: u64, site: SiteId) -> bool {
+        self.access
+            .directory()
+            .by_name::<SiteDeletion>(&SiteDeletion { site, user }.key().name)
+            .is_some()
+    }
+
+    fn may_see(&self, caller: &ApiCaller, erasure: &Erasure) -> bool {
+        let is_own_deletion = erasure.subject == ErasureSubject::Site
+            && caller
+                .account()
+                .is_some_and(|it| self.has_deleted(it.user, erasure.site));
+        // The list of imports shows the progress of an undo.
+        is_own_deletion
+            || !erasure.undoes_import() && caller.require(Scope::Admin, Some(erasure.site)).is_ok()
     }
 
     fn open_deletions(&self) -> usize {
@@ -158,7 +214,7 @@ impl ErasureService {
         let unknown = || ApiError::new(ErrorKind::NotFound, format!("there is no erasure {id:?}"));
         let id = id.parse().map(ErasureId).map_err(|_| unknown())?;
         let erasure = self.metadata.view().erasure(id);
-        let erasure = erasure.filter(|erasure| caller.may_see(erasure));
+        let erasure = erasure.filter(|erasure| self.may_see(caller, erasure));
         self.build_document(&*erasure.ok_or_else(unknown)?).await
     }
 
@@ -169,7 +225,7 @@ impl ErasureService {
         for erasure in erasures
             .iter()
             .rev()
-            .filter(|erasure| caller.may_see(erasure))
+            .filter(|erasure| self.may_see(caller, erasure))
         {
             documents.push(self.build_document(erasure).await?);
         }
@@ -327,13 +383,6 @@ fn visitor_numbers(text: &str) -> impl Iterator<Item = u64> {
     let decimal = text.parse().ok();
     let hex = u64::from_str_radix(text, 16).ok();
     decimal.into_iter().chain(hex.filter(|_| text.len() == 16))
-}
-
-impl ApiCaller {
-    fn may_see(&self, erasure: &Erasure) -> bool {
-        // The list of imports shows the progress of an undo.
-        !erasure.undoes_import() && self.require(Scope::Admin, Some(erasure.site)).is_ok()
-    }
 }
 
 #[cfg(test)]

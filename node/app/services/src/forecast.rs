@@ -4,19 +4,26 @@ use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use ringtail_api_model::{
-    AnalysisRequest, AnalysisResponse, ChangesResult, NodeFeature, StatsRequest, StatsResponse,
+    AnalysisRequest, AnalysisResponse, ChangesResult, GuestReport, GuestScope, NodeFeature,
+    StatsRequest, StatsResponse,
 };
 use ringtail_forecast::{
-    ForecastError, Forecaster, NotificationSender, ReportSource, SenderOptions,
+    ForecastError, ForecastRequest, Forecaster, NotificationSender, RecipientPolicy, ReportSource,
+    SenderOptions,
 };
 use ringtail_metadata::Site;
 use ringtail_notify::{NotificationTransport, NotifyError};
-use ringtail_proto::{ErrorKind, UnixMillis};
+use ringtail_proto::{ErrorKind, SiteId, Tenant, UnixMillis};
 use ringtail_runtime::{Clock, JobRunner};
 
 use crate::{
-    accounts::AccountMailer, admin::AdminService, error::ApiError, registry::NodeServices,
+    access::not_shared,
+    accounts::{AccountMailer, AccountService, MailError},
+    admin::AdminService,
+    error::ApiError,
+    registry::NodeServices,
     reports::ReportService,
+    reports::guest_query::reveals_sales,
 };
 
 /// Provides forecasts and sends notifications. Clones share their state.
@@ -68,6 +75,7 @@ impl ForecastService {
                 actor: services.deps.actor.clone(),
                 reports: report_adapter(&services.reports, &services.admin),
                 forecaster: self.forecaster.clone(),
+                recipients: Arc::new(services.accounts.clone()),
                 transport: Arc::clone(&self.transport),
                 interval: self.interval,
             }),
@@ -81,6 +89,20 @@ fn report_adapter(
 ) -> Arc<dyn ringtail_forecast::ReportProvider> {
     let (reports, clock) = (reports.clone(), Arc::clone(&admin.clock));
     Arc::new(ReportAdapter { reports, clock })
+}
+
+/// Keeps the forecast of a guest within the published scope.
+pub fn limit_to_scope(scope: &GuestScope, request: &mut ForecastRequest) -> Result<(), ApiError> {
+    request.omit_explanations();
+    match request.unfiltered_metric() {
+        Some(metric)
+            if scope.shows(GuestReport::Forecast)
+                && !(scope.hide_sales && reveals_sales(metric)) =>
+        {
+            Ok(())
+        }
+        _ => Err(not_shared("this forecast")),
+    }
 }
 
 /// Returns the forecast data source for a site that the caller is authorized to read.
@@ -116,6 +138,10 @@ impl ringtail_forecast::ReportProvider for ReportAdapter {
         result.map_err(|error| ForecastError::new(error.kind, error.message))
     }
 
+    fn tenant(&self, site: &Site) -> Tenant {
+        self.reports.access.metadata_view.tenant_of(site.id)
+    }
+
     fn now(&self) -> UnixMillis {
         self.clock.now()
     }
@@ -123,9 +149,29 @@ impl ringtail_forecast::ReportProvider for ReportAdapter {
 
 #[async_trait]
 impl AccountMailer for NotificationTransport {
-    async fn send(&self, to: &str, subject: &str, text: String) -> Result<(), String> {
-        let mailer = self.mailer.as_ref().ok_or("no SMTP server is configured")?;
-        mailer.send_text(to, subject, text).await
+    async fn send(&self, id: &str, to: &str, subject: &str, text: String) -> Result<(), MailError> {
+        let mailer = self.mailer.as_ref().ok_or_else(|| MailError {
+            reason: "no SMTP server is configured".to_owned(),
+            is_permanent: true,
+        })?;
+        mailer
+            .send_text(id, to, subject, text)
+            .await
+            .map_err(|error| MailError {
+                reason: error.message,
+                is_permanent: error.is_permanent,
+            })
+    }
+}
+
+#[async_trait]
+impl RecipientPolicy for AccountService {
+    fn is_silenced(&self, site: SiteId) -> bool {
+        !self.may_notify(site)
+    }
+
+    async fn admit(&self, site: &Site, address: &str) -> bool {
+        self.admit_recipient(site, address).await
     }
 }
 

@@ -136,8 +136,10 @@ impl ImportService {
         let site = self.site(caller, domain, source)?;
         let source = &self.current_source(site.id, source)?;
         let shares = &self.access.shares;
-        let _queued = shares.acquire(SharedResource::QueuedImportChunks, caller)?;
-        let _permit = shares.wait_for(SharedResource::ImportChunks, caller).await;
+        let _queued = shares.acquire(SharedResource::QueuedImportChunks, caller, Some(site.id))?;
+        let _permit = shares
+            .wait_for(SharedResource::ImportChunks, caller, Some(site.id))
+            .await;
         let position = if chunk.is_dry_run {
             chunk.after
         } else {

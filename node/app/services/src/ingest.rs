@@ -1,18 +1,25 @@
 //! Implementations of the gateway's traits on top of the metadata and the router.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicU32, Ordering},
+use std::{
+    convert::Infallible,
+    hash::Hash,
+    sync::{
+        Arc,
+        atomic::{AtomicU32, Ordering},
+    },
 };
 
 use quick_cache::sync::Cache;
+use ringtail_accounts::Directory;
 use ringtail_gateway::{
-    EventSink, KeyGrant, MonthlyAllowance, RateBucket, Salts, SinkError, SinkSubmission,
+    EventSink, HostProof, KeyGrant, MonthlyAllowance, RateBucket, Salts, SinkError, SinkSubmission,
     SiteLookup, SiteRules, SiteRulesInput, SourceMatch,
 };
 use ringtail_membership::SaltStore;
 use ringtail_metadata::{FEATURE_LEVEL, MetadataView, Scope, Site};
-use ringtail_proto::{Event, EventFlags, Feature, Quota, SiteId, UnixMillis, Vendor, Verdict};
+use ringtail_proto::{
+    Event, EventFlags, Feature, Quota, SiteId, Tenant, UnixMillis, Vendor, Verdict,
+};
 use ringtail_router::{Applied, Durability, RouteError, Router, Submission};
 
 use crate::shared_sources::{default_source, has_other_teams};
@@ -24,6 +31,9 @@ const CACHED_SITES_MAX: usize = 50_000;
 pub struct MetadataSites {
     metadata_view: Arc<MetadataView>,
     cache: Cache<SiteId, Arc<CachedRules>>,
+    /// The state of each tenant's limits, by their values. It outlives sites and their settings, so a tenant cannot reset it.
+    rates: Cache<(Tenant, Option<u32>), Arc<RateBucket>>,
+    allowances: Cache<(Tenant, u64), Arc<MonthlyAllowance>>,
     /// The last result of [`Self::feature_level`], which never decreases.
     feature_level: AtomicU32,
 }
@@ -33,8 +43,7 @@ struct CachedRules {
     site: Arc<Site>,
     feature_level: u32,
     quota: Quota,
-    allowance: Option<Arc<MonthlyAllowance>>,
-    rate: Arc<RateBucket>,
+    tenants: [Tenant; 2],
     rules: Arc<SiteRules>,
 }
 
@@ -44,6 +53,8 @@ impl MetadataSites {
         Self {
             metadata_view,
             cache: Cache::new(CACHED_SITES_MAX),
+            rates: Cache::new(CACHED_SITES_MAX),
+            allowances: Cache::new(CACHED_SITES_MAX),
             feature_level: AtomicU32::new(0),
         }
     }
@@ -63,42 +74,54 @@ impl MetadataSites {
     fn rules_of(&self, site: Arc<Site>) -> Arc<SiteRules> {
         let feature_level = self.feature_level();
         let quota = self.metadata_view.quota(Some(site.id));
+        let tenants = ["events_per_second", "events_per_month"].map(|limit| {
+            self.metadata_view
+                .tenant_of_limit(Tenant::Site(site.id), limit)
+        });
         let cached = self.cache.get(&site.id);
         if let Some(cached) = &cached
             && Arc::ptr_eq(&cached.site, &site)
             && cached.feature_level == feature_level
             && cached.quota == quota
+            && cached.tenants == tenants
         {
             return Arc::clone(&cached.rules);
         }
-        // The rate and the allowance outlive a change of the settings, which a site could otherwise use to reset them.
-        let kept = cached
-            .as_ref()
-            .filter(|it| it.quota.events_per_second == quota.events_per_second);
-        let rate = kept.map(|it| Arc::clone(&it.rate)).unwrap_or_default();
-        let kept = cached.as_ref().and_then(|it| it.allowance.clone());
-        let allowance = match quota.events_per_month {
-            0 => None,
-            max => kept
-                .filter(|it| it.events_max == max)
-                .or_else(|| Some(Arc::new(MonthlyAllowance::new(site.id, max)))),
-        };
+        let ([rate_tenant, month_tenant], events_max) = (tenants, quota.events_per_month);
+        let rate = shared(
+            &self.rates,
+            &(rate_tenant, quota.events_per_second),
+            RateBucket::default,
+        );
+        let allowance = (events_max > 0).then(|| {
+            shared(&self.allowances, &(month_tenant, events_max), || {
+                MonthlyAllowance::new(month_tenant, events_max)
+            })
+        });
         let rules = Arc::new(SiteRules::new(SiteRulesInput {
-            allowance: allowance.clone(),
-            rate: Arc::clone(&rate),
+            allowance,
+            rate,
             ..rules_input(&site, feature_level, &quota)
         }));
         let entry = CachedRules {
             feature_level,
             quota,
-            allowance,
-            rate,
+            tenants,
             rules: Arc::clone(&rules),
             site,
         };
         self.cache.insert(entry.site.id, Arc::new(entry));
         rules
     }
+}
+
+fn shared<K: Clone + Eq + Hash, V>(
+    cache: &Cache<K, Arc<V>>,
+    key: &K,
+    create: impl FnOnce() -> V,
+) -> Arc<V> {
+    let Ok(value) = cache.get_or_insert_with(key, || Ok::<_, Infallible>(Arc::new(create())));
+    value
 }
 
 impl SiteLookup for MetadataSites {
@@ -135,6 +158,17 @@ impl SiteLookup for MetadataSites {
     fn site_of_secret(&self, vendor: Vendor, public_id: &str, secret: &str) -> Option<SiteId> {
         let records = self.metadata_view.cluster_records();
         records.site_by_source_secret(vendor, public_id, secret)
+    }
+
+    fn proof_of(&self, host: &str, site: SiteId) -> HostProof {
+        let Some(team) = self.metadata_view.team_of(site) else {
+            return HostProof::None;
+        };
+        match Directory::new(&self.metadata_view).proof_of(&host.to_ascii_lowercase()) {
+            None => HostProof::None,
+            Some(proof) if proof.record.team == team => HostProof::OwnTeam,
+            Some(_) => HostProof::OtherTeam,
+        }
     }
 
     fn is_empty(&self) -> bool {

@@ -9,7 +9,10 @@ use ringtail_api_model::{
 use ringtail_metadata::Site;
 use ringtail_proto::ErrorKind;
 
-use crate::{access::ApiCaller, error::ApiError, paging::PageRequest, reports::ReportService};
+use crate::{
+    access::ApiCaller, access::not_shared, error::ApiError, paging::PageRequest,
+    reports::ReportService,
+};
 
 const DAYS_DEFAULT: u32 = 7;
 const DAYS_MAX: u32 = 90;
@@ -33,6 +36,13 @@ impl ReportService {
             after,
             limit,
         } = parameters;
+        if self
+            .access
+            .guest_scope(caller)?
+            .is_some_and(|scope| scope.hide_sales || scope.segment.is_some())
+        {
+            return Err(not_shared("the totals and sales of the whole site"));
+        }
         let days = days.unwrap_or(DAYS_DEFAULT);
         if !(1..=DAYS_MAX).contains(&days) {
             return Err(ApiError::invalid(format!(
@@ -63,7 +73,7 @@ impl ReportService {
             if self.access.metadata_view.quota(Some(site.id)).suspended {
                 empty(TrackingState::Suspended)
             } else {
-                self.site_overview(&site, days)
+                self.site_overview(caller, &site, days)
                     .await
                     .unwrap_or_else(|_| empty(TrackingState::Unavailable))
             }
@@ -72,7 +82,13 @@ impl ReportService {
         Ok(OverviewPage { sites, next })
     }
 
-    async fn site_overview(&self, site: &Site, days: u32) -> Result<SiteOverview, ApiError> {
+    async fn site_overview(
+        &self,
+        caller: &ApiCaller,
+        site: &Site,
+        days: u32,
+    ) -> Result<SiteOverview, ApiError> {
+        let _permit = self.admit(caller, Some(site.id)).await?;
         let totals = match self
             .totals(
                 site,

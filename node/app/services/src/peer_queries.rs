@@ -62,6 +62,11 @@ impl Queries for PeerQueryService {
                     .reports
                     .reporting_currency(CurrencyCode::parse(message.currency.as_bytes())),
                 id: SiteId(message.site),
+                tenant: self
+                    .reports
+                    .access
+                    .metadata_view
+                    .tenant_of(SiteId(message.site)),
                 domain: message.domain,
                 timezone: message.timezone,
                 generation: Generation(message.generation),

@@ -1,17 +1,19 @@
-//! The quotas and the usage of sites. Quotas keep one site from exhausting a shared resource.
+//! The quotas and the usage of teams and sites. Quotas keep one tenant from exhausting a shared resource.
 
+mod allowances;
 mod shares;
+mod stored;
 mod usage;
 
 use std::sync::Arc;
 
-use ringtail_api_model::{QuotaDocument, QuotaLimits};
-use ringtail_metadata::{Metadata, Scope, Site};
+use ringtail_api_model::{MemberRole, QuotaDocument, QuotaLimits};
+use ringtail_metadata::{Metadata, QuotaLevel, Scope, Site};
 use ringtail_proto::Quota;
 use serde_json::{Map, Value};
 
 use crate::{
-    access::{AccessControl, ApiCaller},
+    access::{AccessControl, ApiCaller, RequestTarget},
     admin::AUDIT_REASON,
     error::ApiError,
     reports::ReportService,
@@ -21,6 +23,7 @@ use crate::{
 pub(crate) use shares::Holdings;
 pub(crate) use shares::ResourceUse;
 pub use shares::{SharePermit, SharedResource, Shares};
+pub(crate) use usage::oldest_kept_month;
 
 /// Reads and changes quotas, and reports usage.
 #[derive(Clone)]
@@ -31,18 +34,14 @@ pub struct QuotaService {
 }
 
 impl QuotaService {
-    /// Returns the quota of a site, or the ring's defaults.
+    /// Returns the quota of a site or team, or the ring's defaults.
     pub fn quota(
         &self,
         caller: &ApiCaller,
-        domain: Option<&str>,
+        target: &RequestTarget,
     ) -> Result<QuotaDocument, ApiError> {
-        let site = self.site(caller, domain)?;
-        let (view, id) = (
-            &self.access.metadata_view,
-            site.as_ref().map(|site| site.id),
-        );
-        let (quota, overrides) = (view.quota(id), view.quota_overrides(id));
+        let ((level, site), view) = (self.level(caller, target)?, &self.access.metadata_view);
+        let (quota, overrides) = (view.quota_at(level), view.quota_overrides(level));
         Ok(QuotaDocument {
             site: site.map(|site| site.domain.to_string()),
             limits: limits(quota, |_| true),
@@ -50,31 +49,39 @@ impl QuotaService {
         })
     }
 
-    /// Changes the quota of a site, or the ring's defaults. Only the operator may do so.
+    /// Changes the quota of a site or team, or the ring's defaults. Only the operator may do so.
     pub async fn change_quota(
         &self,
         caller: &ApiCaller,
-        domain: Option<&str>,
+        target: &RequestTarget,
         patch: &Map<String, Value>,
     ) -> Result<QuotaDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         self.metadata.read_barrier().await?;
-        let site = self.site(caller, domain)?.map(|site| site.id);
-        let actor = caller.actor();
+        let (level, _) = self.level(caller, target)?;
         self.metadata
-            .change_quota(site, patch, &actor, AUDIT_REASON)
+            .change_quota(level, patch, &caller.actor(), AUDIT_REASON)
             .await?;
-        self.quota(caller, domain)
+        self.quota(caller, target)
     }
 
-    fn site(
+    fn level(
         &self,
         caller: &ApiCaller,
-        domain: Option<&str>,
-    ) -> Result<Option<Arc<Site>>, ApiError> {
-        match domain {
-            Some(domain) => self.access.site(caller, Scope::Admin, domain).map(Some),
-            None => caller.require(Scope::Admin, None).map(|()| None),
+        target: &RequestTarget,
+    ) -> Result<(QuotaLevel, Option<Arc<Site>>), ApiError> {
+        match (&target.domain, target.team) {
+            (Some(domain), _) => self
+                .access
+                .site(caller, Scope::Admin, domain)
+                .map(|site| (QuotaLevel::Site(site.id), Some(site))),
+            (None, Some(team)) => self
+                .access
+                .team(caller, MemberRole::Viewer, team)
+                .map(|_| (QuotaLevel::Team(team), None)),
+            (None, None) => caller
+                .require(Scope::Admin, None)
+                .map(|()| (QuotaLevel::Ring, None)),
         }
     }
 }
@@ -102,6 +109,10 @@ fn limits(quota: Quota, is_selected: impl Fn(&str) -> bool) -> QuotaLimits {
         changes_per_minute,
         erasures,
         keys,
-        audit_records
+        audit_records,
+        sites,
+        reports,
+        record_bytes,
+        notifications_per_hour
     )
 }

@@ -5,7 +5,7 @@ mod poller;
 use std::{sync::Arc, time::Duration};
 
 use futures::{FutureExt as _, Stream, stream};
-use ringtail_api_model::MemberRole;
+use ringtail_api_model::{GuestReport, MemberRole};
 use ringtail_membership::NodeLifecycle;
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis, wire::peer};
 use ringtail_runtime::Clock;
@@ -89,10 +89,11 @@ impl RealtimeService {
         domain: &str,
     ) -> Result<impl Stream<Item = RealtimeCount> + Send + use<>, ApiError> {
         let site = self.access.viewable_site(caller, domain)?.id;
-        let permit = self
-            .access
-            .shares
-            .acquire(SharedResource::RealtimeStreams, caller)?;
+        self.access.require_report(caller, GuestReport::Realtime)?;
+        let permit =
+            self.access
+                .shares
+                .acquire(SharedResource::RealtimeStreams, caller, Some(site))?;
         let follower = CountStream {
             access: self.access.clone(),
             caller: caller.clone(),
@@ -209,7 +210,11 @@ impl CountStream {
             let allowed = self
                 .access
                 .revalidate_stream(&self.caller, Some(self.site), MemberRole::Viewer)
-                .await;
+                .await
+                .and_then(|()| {
+                    self.access
+                        .require_report(&self.caller, GuestReport::Realtime)
+                });
             // An open stream would delay the node's shutdown.
             if !self.health.is_ready() || allowed.is_err() {
                 return None;

@@ -173,7 +173,13 @@ impl NodeServices {
             reports: reports.clone(),
         };
         let admin = admin(deps, &access, &reprocess);
+        let quotas = QuotaService {
+            access: access.clone(),
+            metadata: deps.metadata.clone().fail_fast(),
+            reports: reports.clone(),
+        };
         let erasures = ErasureService {
+            quotas: quotas.clone(),
             access: access.clone(),
             node_health: Arc::clone(&deps.node_health),
             metadata: deps.metadata.clone().fail_fast(),
@@ -188,7 +194,11 @@ impl NodeServices {
         };
         Self {
             deps: deps.clone(),
-            accounts: AccountService::new(admin.clone(), Arc::clone(&deps.accounts)),
+            accounts: AccountService::new(
+                admin.clone(),
+                quotas.clone(),
+                Arc::clone(&deps.accounts),
+            ),
             analyses: AnalysisService::new(setup_checks.clone()),
             setup_checks,
             sign_in: SignInService {
@@ -197,11 +207,7 @@ impl NodeServices {
                 local: Arc::new(SignInLinks::new(Arc::clone(&deps.clock))),
             },
             admin,
-            quotas: QuotaService {
-                access: access.clone(),
-                metadata: deps.metadata.clone().fail_fast(),
-                reports: reports.clone(),
-            },
+            quotas,
             rates: RateService {
                 metadata: deps.metadata.clone().fail_fast(),
                 clock: Arc::clone(&deps.clock),

@@ -2,6 +2,7 @@
 
 mod execution;
 mod forwarder;
+pub(crate) mod guest_query;
 mod output;
 mod request;
 
@@ -26,11 +27,12 @@ use ringtail_runtime::{
 };
 use tracing::Instrument as _;
 
-use self::forwarder::ReportForwarder;
+use self::{execution::REPORT_TIMEOUT, forwarder::ReportForwarder, guest_query::GuestQuery};
 use crate::{
     access::{AccessControl, ApiCaller},
     admin::segment_filters,
     error::ApiError,
+    quotas::{SharePermit, SharedResource},
     read_path::{Freshness, LocalReplicas, MergePolicy, PeerReplicas},
 };
 
@@ -108,7 +110,62 @@ impl ReportService {
         request: StatsRequest,
     ) -> Result<T, ApiError> {
         let site = self.authorize(caller, &request.site_id, request.generation)?;
-        traced(site.id, self.query_site(&site, request)).await
+        self.query_for(caller, &site, request).await
+    }
+
+    /// Runs the query of a caller who may view the site, within the share of its team and the limits of a guest.
+    pub(crate) async fn query_for<T: ReadOutput>(
+        &self,
+        caller: &ApiCaller,
+        site: &Site,
+        mut request: StatsRequest,
+    ) -> Result<T, ApiError> {
+        let _permit = self.admit(caller, Some(site.id)).await?;
+        let Some(scope) = self.access.guest_scope(caller)? else {
+            return traced(site.id, self.query_site(site, request)).await;
+        };
+        let guest_query = GuestQuery::prepare(&scope, &mut request)?;
+        let fallback = guest_query.without_buyers(&request);
+        let report = match (
+            traced(site.id, self.query_site(site, request)).await,
+            fallback,
+        ) {
+            // Expired days have revenue but no buyers.
+            (Err(error), Some(request)) if error.kind == ErrorKind::InvalidRequest => {
+                self.query_site(site, request).await
+            }
+            (report, _) => report,
+        };
+        T::from_report(guest_query.finish(report?))
+    }
+
+    /// Waits until the site's team may run another report. Each one occupies a thread, or a place among the forwarded reports.
+    pub(crate) async fn admit(
+        &self,
+        caller: &ApiCaller,
+        site: Option<SiteId>,
+    ) -> Result<Option<[SharePermit; 2]>, ApiError> {
+        if site
+            .and_then(|site| self.access.metadata_view.team_of(site))
+            .is_none()
+        {
+            return Ok(None);
+        }
+        let queued = self
+            .access
+            .shares
+            .acquire(SharedResource::QueuedReports, caller, site)?;
+        let permit = self
+            .access
+            .shares
+            .wait_for(SharedResource::Reports, caller, site);
+        let permit = tokio::time::timeout(REPORT_TIMEOUT, permit).await;
+        permit.map(|running| Some([queued, running])).map_err(|_| {
+            ApiError::new(
+                ErrorKind::RateLimited,
+                "the team runs too many reports at once; try again later",
+            )
+        })
     }
 
     /// Returns the site if the caller may view this generation of it.
@@ -161,6 +218,9 @@ impl ReportService {
 
     /// Runs a request, whose segments are resolved, at the generation and position that it asks for.
     async fn read<T: ReadOutput>(&self, site: &Site, request: ReadRequest) -> Result<T, ApiError> {
+        if let Some(generation) = request.generation() {
+            self.check_generation(site.id, generation).await?;
+        }
         let consistency = request
             .session()
             .map(|token| ConsistencyToken::parse(token, site.id))
@@ -177,6 +237,29 @@ impl ReportService {
             now: consistency.map_or(clock, |consistency| consistency.now(clock)),
         };
         self.execute(&query).await
+    }
+
+    /// Fails if the site has no such generation, which would otherwise look like an unavailable replica.
+    async fn check_generation(&self, site: SiteId, generation: u32) -> Result<(), ApiError> {
+        let exists = || {
+            self.metadata
+                .view()
+                .generation_set(site)
+                .map_or(generation == 0, |set| {
+                    set.desired_generations()
+                        .iter()
+                        .any(|it| it.generation == generation)
+                })
+        };
+        if !exists() {
+            self.metadata.read_barrier().await?;
+        }
+        exists().then_some(()).ok_or_else(|| {
+            ApiError::new(
+                ErrorKind::NotFound,
+                format!("the site has no generation {generation}"),
+            )
+        })
     }
 
     /// Removes the dashboard's options that an older node would reject if the query were forwarded to it. They only
@@ -216,6 +299,7 @@ impl ReportService {
         Ok(SiteInfo {
             currency: self.reporting_currency(site.config.reporting_currency()),
             id: site.id,
+            tenant: metadata_view.tenant_of(site.id),
             domain: site.domain.to_string(),
             timezone: site.timezone.to_string(),
             generation: Generation(generation.unwrap_or(serving)),

@@ -3,7 +3,7 @@
 //! An event that does not identify its site goes to the site that had the id first. That ends while a site of another
 //! team has the id too. It ends for good when such a site gives the id up, because its clients keep sending.
 
-use ringtail_accounts::{Directory, Team, TeamSite};
+use ringtail_accounts::{Team, TeamSite};
 use ringtail_metadata::{
     Actor, ClusterRecord as _, Metadata, MetadataError, MetadataView, VendorSource,
 };
@@ -29,7 +29,7 @@ pub(crate) fn default_source(
 /// Returns true if there is a team that does not own the site, or if a team owns it and the operator has sites too.
 pub(crate) fn has_other_teams(view: &MetadataView, site: SiteId) -> bool {
     let records = view.cluster_records();
-    match team_of(view, site) {
+    match view.team_of(site) {
         Some(_) => {
             records.count(Team::KIND) > 1 || view.site_count() > records.count(TeamSite::KIND)
         }
@@ -72,7 +72,9 @@ async fn end_default(
 ) -> Result<(), MetadataError> {
     let records = metadata.view().cluster_records();
     let first = records.source(leaving.vendor, &leaving.public_id);
-    let Some((first, _)) = first.filter(|(_, site)| applies_to(*site)) else {
+    let Some((first, _)) =
+        first.filter(|(_, site)| leaving.vendor.has_local_ids() && applies_to(*site))
+    else {
         return Ok(());
     };
     let share = |source: &mut VendorSource| {
@@ -88,9 +90,5 @@ async fn end_default(
 
 /// Sites without a team belong to the operator, and count as one team.
 fn is_same_team(view: &MetadataView, site: SiteId, other: SiteId) -> bool {
-    team_of(view, site) == team_of(view, other)
-}
-
-fn team_of(view: &MetadataView, site: SiteId) -> Option<u64> {
-    Some(Directory::new(view).ownership(site)?.record.team)
+    view.team_of(site) == view.team_of(other)
 }

@@ -112,7 +112,7 @@ impl SubscriptionService {
         let permit = self
             .access
             .shares
-            .acquire(SharedResource::Subscriptions, caller)?;
+            .acquire(SharedResource::Subscriptions, caller, site)?;
         let groups = self.groups(site);
         let cursor = match &request.from {
             StartPosition::First | StartPosition::Now => SubscriptionCursor::new(site),

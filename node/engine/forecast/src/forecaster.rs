@@ -50,6 +50,19 @@ pub struct ForecastRequest {
     explain: Explain,
 }
 
+impl ForecastRequest {
+    /// Returns the name of the metric, or `None` if the request has filters.
+    #[must_use]
+    pub fn unfiltered_metric(&self) -> Option<&str> {
+        self.filters.is_empty().then_some(&self.metric)
+    }
+
+    /// Leaves out the explanations of anomalies, which can name small groups of visitors.
+    pub fn omit_explanations(&mut self) {
+        self.explain = Explain::None;
+    }
+}
+
 /// Selects the anomalies to explain.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(
@@ -118,7 +131,7 @@ impl Forecaster {
         source: &ReportSource,
         request: ForecastRequest,
     ) -> Result<Forecast, ForecastError> {
-        let _admission = self.limiter.acquire(source.site.id)?;
+        let _admission = self.limiter.acquire(source.tenant())?;
         let response = async {
             let fitted = self
                 .fit(source, resolve_query(source, &request).await?)

@@ -29,5 +29,5 @@ pub use error::ForecastError;
 pub use forecaster::{ForecastRequest, Forecaster};
 pub use notification::Notification;
 pub use response::Forecast;
-pub use sender::{NotificationSender, SenderOptions};
+pub use sender::{NotificationSender, RecipientPolicy, SenderOptions};
 pub use source::{ReportProvider, ReportSource};

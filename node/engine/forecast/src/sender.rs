@@ -7,9 +7,10 @@ mod round;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
+use async_trait::async_trait;
 use ringtail_metadata::{Actor, Alert, MailedReport, Metadata, Site};
 use ringtail_notify::{NotificationTransport, SigningKey};
-use ringtail_proto::SiteId;
+use ringtail_proto::{SiteId, Tenant};
 use ringtail_runtime::{boxed, spawn_blocking, ticker};
 use tokio::{
     sync::Semaphore,
@@ -21,8 +22,20 @@ use crate::{ForecastError, Forecaster, Notification, ReportProvider, ReportSourc
 
 /// The maximum number of sites processed concurrently. Most of them are waiting for a recipient.
 const SITES_MAX: usize = 64;
+/// The maximum number of one tenant's sites that are processed concurrently.
+const SITES_PER_TENANT_MAX: u64 = 4;
 /// The maximum number of records evaluated concurrently.
 const EVALUATIONS_MAX: usize = 2;
+
+/// Decides who may receive the notices of a site.
+#[async_trait]
+pub trait RecipientPolicy: Send + Sync + 'static {
+    /// Returns true if the site may send nothing.
+    fn is_silenced(&self, site: SiteId) -> bool;
+
+    /// Returns true if the address may receive emails. Otherwise it may ask the address for its consent.
+    async fn admit(&self, site: &Site, address: &str) -> bool;
+}
 
 /// The dependencies and settings of a [`NotificationSender`].
 pub struct SenderOptions {
@@ -34,6 +47,8 @@ pub struct SenderOptions {
     pub reports: Arc<dyn ReportProvider>,
     /// Shared with the API, so that both observe one limit on concurrent model fits.
     pub forecaster: Forecaster,
+    /// Decides who may receive notices.
+    pub recipients: Arc<dyn RecipientPolicy>,
     /// Delivers emails and webhooks.
     pub transport: Arc<NotificationTransport>,
     /// The time between rounds, which is also the delay before the first retry of a delivery.
@@ -47,7 +62,7 @@ pub struct NotificationSender {
 }
 
 impl NotificationSender {
-    /// Runs until the future is dropped. Each site has at most one task, so a slow recipient only delays its own site.
+    /// Runs until the future is dropped. Each site has at most one task, so a slow recipient only delays its own tenant.
     #[boxed]
     pub async fn run(options: SenderOptions) {
         let mut rounds = ticker(options.interval);
@@ -55,10 +70,10 @@ impl NotificationSender {
             options,
             evaluations: Semaphore::new(EVALUATIONS_MAX),
         });
-        let (mut tasks, mut busy) = (JoinSet::new(), HashMap::<Id, SiteId>::new());
+        let (mut tasks, mut busy) = (JoinSet::new(), HashMap::<Id, (Tenant, u64)>::new());
         loop {
             rounds.tick().await;
-            for site in sender.sites().await {
+            for (queue, sites) in sender.sites().await {
                 loop {
                     let ended = if tasks.len() < SITES_MAX {
                         tasks.try_join_next_with_id()
@@ -68,30 +83,45 @@ impl NotificationSender {
                     let Some(ended) = ended else { break };
                     busy.remove(&ended.map_or_else(|panic| panic.id(), |(task, ())| task));
                 }
-                if !busy.values().any(|other| *other == site.id) {
-                    let id = site.id;
-                    busy.insert(tasks.spawn(Arc::clone(&sender).process_site(site)).id(), id);
+                if !busy.values().any(|other| *other == queue) {
+                    busy.insert(
+                        tasks.spawn(Arc::clone(&sender).process_sites(sites)).id(),
+                        queue,
+                    );
                 }
             }
         }
     }
 
-    /// Returns the sites with alerts or email reports, or none if this node is not the leader.
-    async fn sites(&self) -> Vec<Arc<Site>> {
+    /// Returns the sites with alerts or email reports in a few queues for each tenant, or none if this node is not the leader.
+    async fn sites(&self) -> HashMap<(Tenant, u64), Vec<Arc<Site>>> {
         if !self.options.metadata.is_leader() {
-            return Vec::new();
+            return HashMap::new();
         }
         let metadata = self.options.metadata.view();
-        let sites = spawn_blocking(move || {
-            metadata
+        let queues = spawn_blocking(move || {
+            let mut queues = HashMap::<_, Vec<_>>::new();
+            for site in metadata
                 .sites_by_records(|records| records.has::<Alert>() || records.has::<MailedReport>())
+            {
+                queues
+                    .entry((
+                        metadata.tenant_of(site.id),
+                        site.id.0 % SITES_PER_TENANT_MAX,
+                    ))
+                    .or_default()
+                    .push(site);
+            }
+            queues
         });
-        sites.await.unwrap_or_default()
+        queues.await.unwrap_or_default()
     }
 
-    async fn process_site(self: Arc<Self>, site: Arc<Site>) {
-        self.process_records::<Alert>(&site).await;
-        self.process_records::<MailedReport>(&site).await;
+    async fn process_sites(self: Arc<Self>, sites: Vec<Arc<Site>>) {
+        for site in sites {
+            self.process_records::<Alert>(&site).await;
+            self.process_records::<MailedReport>(&site).await;
+        }
     }
 
     async fn process_records<T: Notification>(&self, site: &Arc<Site>) {

@@ -13,7 +13,7 @@ use ringtail_api_model::{
     Metric, StatsRequest, StatsResponse,
 };
 use ringtail_metadata::Site;
-use ringtail_proto::{ErrorKind, UnixMillis};
+use ringtail_proto::{ErrorKind, Tenant, UnixMillis};
 
 use crate::ForecastError;
 
@@ -33,6 +33,9 @@ pub trait ReportProvider: Send + Sync + 'static {
         site: &Site,
         request: AnalysisRequest,
     ) -> Result<ChangesResult, ForecastError>;
+
+    /// Returns the tenant whose share of forecasts a site uses.
+    fn tenant(&self, site: &Site) -> Tenant;
 
     /// Returns the wall-clock time.
     fn now(&self) -> UnixMillis;
@@ -60,6 +63,10 @@ impl ReportSource {
             now: Timestamp::from_millisecond(reports.now().0)?,
             site,
         })
+    }
+
+    pub(crate) fn tenant(&self) -> Tenant {
+        self.reports.tenant(&self.site)
     }
 
     /// Returns the site's local time at an instant.

@@ -18,7 +18,7 @@ use ringtail_forecast::{
     ForecastError, Forecaster, Notification as _, ReportProvider, ReportSource,
 };
 use ringtail_metadata::{Alert, Notice, Outbox, Site, SiteOptions};
-use ringtail_proto::UnixMillis;
+use ringtail_proto::{Tenant, UnixMillis};
 use serde_json::{Value, json};
 
 const START: DateTime = date(2025, 1, 6).at(0, 0, 0, 0);
@@ -45,6 +45,10 @@ impl Traffic {
 
 #[async_trait]
 impl ReportProvider for Traffic {
+    fn tenant(&self, site: &Site) -> Tenant {
+        Tenant::Site(site.id)
+    }
+
     async fn changes(&self, _: &Site, _: AnalysisRequest) -> Result<ChangesResult, ForecastError> {
         Err(ForecastError::new(
             ringtail_proto::ErrorKind::InvalidRequest,

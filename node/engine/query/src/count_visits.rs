@@ -112,7 +112,9 @@ impl VisitCounter<'_> {
         if let Some(permit) = self.permit.get() {
             return Ok(permit);
         }
-        let permit = self.lane.acquire(self.site.id, period, self.is_cancelled)?;
+        let permit =
+            self.lane
+                .acquire((self.site.tenant, self.site.id), period, self.is_cancelled)?;
         Ok(self.permit.get_or_init(|| permit))
     }
 

@@ -1,4 +1,4 @@
-//! Admission control for scans. Small scans never wait for large ones, and no site can take all permits of a lane.
+//! Admission control for scans. Small scans never wait for large ones, and no tenant can take all permits of a lane.
 
 use std::{
     sync::{Arc, Condvar, Mutex, PoisonError},
@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use ringtail_proto::{SiteId, UnixMillis};
+use ringtail_proto::{SiteId, Tenant, UnixMillis};
 use ringtail_scan::{PassGroup, PassMember};
 
 use crate::{count::ROWS_MAX, error::QueryError};
@@ -16,8 +16,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The maximum number of threads for one large scan.
 const THREADS_MAX: usize = 4;
 
-/// The maximum number of waiting scans per site, enough for several dashboards. Each one blocks a thread that other
-/// sites need.
+/// The maximum number of waiting scans per tenant, enough for several dashboards. Each one blocks a thread that other
+/// tenants need.
 const WAITING_MAX: usize = 64;
 /// The maximum number of scans that share a permit.
 const SHARING_SCANS_MAX: u64 = 8;
@@ -29,9 +29,9 @@ const GATHER_DELAY: Duration = Duration::from_millis(10);
 /// Limits the concurrency of scans up to a given size.
 pub(crate) struct ScanLane {
     pub(crate) limits: LaneLimits,
-    /// The number of scans that occupy all processors, which is the limit per site. The limit for all sites together is
+    /// The number of scans that occupy all processors, which is the limit per tenant. The limit for all tenants together is
     /// twice as high.
-    site_scans_max: usize,
+    tenant_scans_max: usize,
     queue: Arc<Queue>,
 }
 
@@ -44,12 +44,13 @@ struct Queue {
 #[derive(Default)]
 struct Scans {
     running: Vec<Running>,
-    /// The site and the thread of each waiting scan, in the order of arrival.
-    waiting: Vec<(SiteId, ThreadId)>,
+    /// The tenant and the thread of each waiting scan, in the order of arrival.
+    waiting: Vec<(Tenant, ThreadId)>,
 }
 
 /// The scans that hold one permit.
 struct Running {
+    tenant: Tenant,
     site: SiteId,
     group: Arc<PassGroup>,
     holders: usize,
@@ -104,20 +105,20 @@ impl ScanLane {
     fn new(limits: LaneLimits) -> Self {
         Self {
             limits,
-            site_scans_max: processors().div_ceil(limits.threads),
+            tenant_scans_max: processors().div_ceil(limits.threads),
             queue: Arc::default(),
         }
     }
 
-    /// Waits for a permit. If none is free, a scan with a `period` can share one with others of that period. Fails if the site has
+    /// Waits for a permit. If none is free, a scan with a `period` can share one with others of that period. Fails if the tenant has
     /// too many waiting scans or the query is cancelled first.
     pub(crate) fn acquire(
         &self,
-        site: SiteId,
+        (tenant, site): (Tenant, SiteId),
         period: Option<SharedPeriod>,
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<ScanPermit, QueryError> {
-        let permit = self.wait(site, period, is_cancelled)?;
+        let permit = self.wait((tenant, site), period, is_cancelled)?;
         if period.is_some() {
             sleep(GATHER_DELAY);
         }
@@ -128,14 +129,14 @@ impl ScanLane {
         Ok(permit)
     }
 
-    /// Waits behind the site's earlier scans, so that a view's first requests do not time out behind its later ones.
+    /// Waits behind the tenant's earlier scans, so that a view's first requests do not time out behind its later ones.
     fn wait(
         &self,
-        site: SiteId,
+        (tenant, site): (Tenant, SiteId),
         period: Option<SharedPeriod>,
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<ScanPermit, QueryError> {
-        let (own, queue) = ((site, current().id()), &self.queue);
+        let (own, queue) = ((tenant, current().id()), &self.queue);
         let mut scans = queue.scans.lock().unwrap_or_else(PoisonError::into_inner);
         scans.waiting.push(own);
         let outcome = loop {
@@ -143,12 +144,16 @@ impl ScanLane {
                 .waiting
                 .iter()
                 .take_while(|it| **it != own)
-                .filter(|(it, _)| *it == site)
+                .filter(|(it, _)| *it == tenant)
                 .count();
-            let running = scans.running.iter().filter(|it| it.site == site).count();
-            let is_free = ahead + running < self.site_scans_max
-                && scans.running.len() < 2 * self.site_scans_max;
-            if let Some(group) = scans.admit(site, period, is_free) {
+            let running = scans
+                .running
+                .iter()
+                .filter(|it| it.tenant == tenant)
+                .count();
+            let is_free = ahead + running < self.tenant_scans_max
+                && scans.running.len() < 2 * self.tenant_scans_max;
+            if let Some(group) = scans.admit((tenant, site), period, is_free) {
                 break Ok(ScanPermit {
                     queue: Arc::clone(queue),
                     member: group.join(),
@@ -176,7 +181,7 @@ impl Scans {
     /// Takes a permit if one is free, or else a place in a shared one. Returns the permit's group.
     fn admit(
         &mut self,
-        site: SiteId,
+        (tenant, site): (Tenant, SiteId),
         period: Option<SharedPeriod>,
         is_free: bool,
     ) -> Option<Arc<PassGroup>> {
@@ -185,6 +190,7 @@ impl Scans {
             .clamp(SHARED_EVENTS_MAX / SHARING_SCANS_MAX, SHARED_EVENTS_MAX);
         let running = if is_free {
             self.running.push(Running {
+                tenant,
                 site,
                 group: Arc::default(),
                 holders: 0,
@@ -226,9 +232,25 @@ mod tests {
 
     use super::*;
 
+    const fn without_team(site: u64) -> (Tenant, SiteId) {
+        (Tenant::Site(SiteId(site)), SiteId(site))
+    }
+
+    #[test]
+    fn the_sites_of_a_team_leave_half_of_the_permits() {
+        let lane = ScanLane::fast();
+        let of_team = (0..1_000).filter_map(|site| {
+            lane.acquire((Tenant::Team(1), SiteId(site)), None, &|| true)
+                .ok()
+        });
+        let of_team = Vec::from_iter(of_team);
+        assert_eq!(of_team.len(), lane.tenant_scans_max);
+        assert!(lane.acquire(without_team(1_000), None, &|| true).is_ok());
+    }
+
     /// Takes all permits that a site can get without waiting.
     fn fill(lane: &ScanLane, site: u64) -> Vec<ScanPermit> {
-        iter::from_fn(|| lane.acquire(SiteId(site), None, &|| true).ok()).collect()
+        iter::from_fn(|| lane.acquire(without_team(site), None, &|| true).ok()).collect()
     }
 
     #[test]
@@ -253,13 +275,15 @@ mod tests {
                     let _ = waiting_sender.send(());
                     false
                 };
-                scope.spawn(move || assert!(lane.acquire(SiteId(1), None, &is_cancelled).is_ok()));
+                scope.spawn(move || {
+                    assert!(lane.acquire(without_team(1), None, &is_cancelled).is_ok())
+                });
                 waiting_receiver
                     .recv()
                     .expect("the thread reports that it is waiting");
             }
             let [own, other] =
-                [1, 2].map(|site| lane.acquire(SiteId(site), None, &|| true).map(drop));
+                [1, 2].map(|site| lane.acquire(without_team(site), None, &|| true).map(drop));
             drop(taken);
             assert!(matches!(
                 (own, other),
@@ -274,7 +298,7 @@ mod tests {
             let mut scans = Scans::default();
             let mut admit = |site, start, is_free| {
                 scans.admit(
-                    SiteId(site),
+                    without_team(site),
                     Some(SharedPeriod {
                         start: UnixMillis(start),
                         events,
@@ -296,8 +320,9 @@ mod tests {
         let mut taken = fill(&lane, 1);
         let (waiting_sender, waiting_receiver) = channel();
         thread::scope(|scope| {
-            let late =
-                scope.spawn(|| lane.acquire(SiteId(1), None, &|| waiting_sender.send(()).is_err()));
+            let late = scope.spawn(|| {
+                lane.acquire(without_team(1), None, &|| waiting_sender.send(()).is_err())
+            });
             waiting_receiver
                 .recv()
                 .expect("the thread reports that it is waiting");

@@ -1,7 +1,7 @@
 //! The inputs of a query: the site, its goals, and its state on one replica.
 
 use ringtail_analytics::{GoalTrigger, ReportingCurrency, SiteView};
-use ringtail_proto::{Generation, RowReader, SiteId, UnixMillis, page_name};
+use ringtail_proto::{Generation, RowReader, SiteId, Tenant, UnixMillis, page_name};
 
 use crate::replica_position::ReplicaPosition;
 
@@ -62,6 +62,8 @@ impl GoalInfo {
 pub struct SiteInfo {
     /// The site's id, which separates its cache entries from those of other sites.
     pub id: SiteId,
+    /// The tenant whose share of the lanes the query uses.
+    pub tenant: Tenant,
     /// The domain as given in the request.
     pub domain: String,
     /// The IANA time zone name, or empty for UTC. A time zone in the log takes precedence.

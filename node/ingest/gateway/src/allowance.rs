@@ -1,6 +1,6 @@
-//! Enforces a site's limit of events per month without counting each event across nodes.
+//! Enforces a tenant's limit of events per month without counting each event across nodes.
 //!
-//! The site's reports are the source of the count. After each count, a node accepts a fraction of the remainder and then
+//! The tenant's reports are the source of the count. After each count, a node accepts a fraction of the remainder and then
 //! requests another count, so counts are rare while the limit is far away.
 
 use std::sync::{
@@ -9,7 +9,7 @@ use std::sync::{
 };
 
 use parking_lot::Mutex;
-use ringtail_proto::{SiteId, UnixMillis};
+use ringtail_proto::{Tenant, UnixMillis};
 use tokio::sync::Notify;
 
 /// The age at which a count is repeated, so that a quiet node notices the events that other nodes accept.
@@ -17,12 +17,12 @@ const COUNT_AGE_MS_MAX: i64 = 60_000;
 /// How far sales with a key may exceed the limit. Anyone can use up the limit itself with page views.
 const SALES_RESERVE_PERCENT: u64 = 10;
 
-/// The part of a site's monthly events that this node may accept before the next count.
+/// The part of a tenant's monthly events that this node may accept before the next count.
 #[derive(Debug)]
 pub struct MonthlyAllowance {
-    /// The site.
-    pub site: SiteId,
-    /// The site's limit of events per month.
+    /// The tenant.
+    pub tenant: Tenant,
+    /// The tenant's limit of events per month.
     pub events_max: u64,
     remaining: AtomicI64,
     counted_at_ms: AtomicI64,
@@ -35,9 +35,9 @@ pub struct MonthlyAllowance {
 impl MonthlyAllowance {
     /// Creates an allowance that accepts events until its first count.
     #[must_use]
-    pub fn new(site: SiteId, events_max: u64) -> Self {
+    pub fn new(tenant: Tenant, events_max: u64) -> Self {
         Self {
-            site,
+            tenant,
             events_max,
             remaining: AtomicI64::new(0),
             counted_at_ms: AtomicI64::new(i64::MIN),
@@ -47,7 +47,7 @@ impl MonthlyAllowance {
         }
     }
 
-    /// Records that the site has `events` in the month that ends at `month_end`, in a ring of `nodes` nodes.
+    /// Records that the tenant has `events` in the month that ends at `month_end`, in a ring of `nodes` nodes.
     pub fn record_count(&self, events: u64, month_end: UnixMillis, nodes: usize, now: UnixMillis) {
         let left = self.events_max.saturating_sub(events);
         let share = left / (2 * nodes.max(1) as u64);
@@ -113,7 +113,7 @@ mod tests {
 
     #[test]
     fn sales_reserve_ends_a_tenth_above_the_limit() {
-        let allowance = MonthlyAllowance::new(SiteId(1), 100);
+        let allowance = MonthlyAllowance::new(Tenant::Team(1), 100);
         for (events, expected) in [(109, true), (110, false), (0, true)] {
             allowance.record_count(events, UnixMillis(9), 1, UnixMillis(1));
             assert_eq!(allowance.has_sales_reserve(), expected, "{events}");
@@ -123,7 +123,7 @@ mod tests {
     #[test]
     fn few_counts_stop_a_site_at_its_limit_until_the_month_ends() {
         let requests = CountRequests::default();
-        let allowance = Arc::new(MonthlyAllowance::new(SiteId(1), 100_000));
+        let allowance = Arc::new(MonthlyAllowance::new(Tenant::Team(1), 100_000));
         let (now, month_end) = (UnixMillis(0), UnixMillis(1_000));
         let (mut events, mut counts) = (0, 0);
         for _ in 0..110_000 {
@@ -142,7 +142,7 @@ mod tests {
     #[test]
     fn an_old_count_is_repeated_once() {
         let requests = CountRequests::default();
-        let allowance = Arc::new(MonthlyAllowance::new(SiteId(1), 100_000));
+        let allowance = Arc::new(MonthlyAllowance::new(Tenant::Team(1), 100_000));
         allowance.record_count(0, UnixMillis(i64::MAX), 1, UnixMillis(0));
         for (age_ms, expected) in [(COUNT_AGE_MS_MAX, 0), (COUNT_AGE_MS_MAX + 1, 1)] {
             assert!((0..3).all(|_| requests.admit(&allowance, UnixMillis(age_ms))));

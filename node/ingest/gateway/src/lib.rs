@@ -92,5 +92,5 @@ pub use salts::{ImportKey, Salts, SaltsError};
 pub use settings::GatewaySettings;
 pub use sink::{EventSink, SinkError, SinkSubmission};
 pub use site_rules::{SiteRules, SiteRulesInput};
-pub use sites::{KeyGrant, SiteLookup, SourceMatch};
+pub use sites::{HostProof, KeyGrant, SiteLookup, SourceMatch};
 pub use steps::visitor::{hash_client_id, order_client_id};

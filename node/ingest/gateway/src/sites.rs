@@ -30,6 +30,11 @@ pub trait SiteLookup: Send + Sync + 'static {
     /// Returns the site of the source with this secret. `public_id` matters only if the protocol sends both.
     fn site_of_secret(&self, vendor: Vendor, public_id: &str, secret: &str) -> Option<SiteId>;
 
+    /// Returns who has proved control of a host, as seen from a site.
+    fn proof_of(&self, _host: &str, _site: SiteId) -> HostProof {
+        HostProof::None
+    }
+
     /// Returns true if no site has ever been added.
     fn is_empty(&self) -> bool;
 
@@ -39,6 +44,17 @@ pub trait SiteLookup: Send + Sync + 'static {
     ///
     /// Returns a message for the client if the secret is rejected.
     fn key(&self, secret: &str, now: UnixMillis) -> Result<KeyGrant, String>;
+}
+
+/// The team that has proved control of a host.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HostProof {
+    /// No team has, or the site belongs to the operator and needs no proof.
+    None,
+    /// The team of the site.
+    OwnTeam,
+    /// Another team.
+    OtherTeam,
 }
 
 /// The result of looking up a vendor's id.
@@ -63,7 +79,9 @@ pub(crate) fn find_source(
 ) -> Option<SourceMatch> {
     let source_of = |site| sites.source(vendor, public_id, site);
     if !vendor.has_local_ids() {
-        return source_of(None);
+        return sender
+            .and_then(|site| source_of(Some(site)))
+            .or_else(|| find_by_proof(sites, host, source_of));
     }
     if let Some(site) = sender.or_else(|| Some(sites.rules(host)?.id())) {
         return source_of(Some(site));
@@ -80,6 +98,31 @@ pub(crate) fn find_source(
     }
     // This lookup comes last, because it scans all shared sources.
     source_of(None).filter(|source| source.site.id() == first.id())
+}
+
+/// Returns the source for an id that its vendor issues only once. Anyone can add a public id first, so the events of a proved
+/// host go only to the team with the proof, or to the site that has that host.
+fn find_by_proof(
+    sites: &dyn SiteLookup,
+    host: &str,
+    source_of: impl Fn(Option<SiteId>) -> Option<SourceMatch>,
+) -> Option<SourceMatch> {
+    let first = source_of(None);
+    if first.as_ref().is_some_and(|it| {
+        it.site.domain() == host || sites.proof_of(host, it.site.id()) == HostProof::None
+    }) {
+        return first;
+    }
+    let is_proved = |site| sites.proof_of(host, site) == HostProof::OwnTeam;
+    let names = [host].into_iter().chain(parent_domains(host));
+    let mut of_host = names
+        .filter_map(|name| Some(sites.rules(name)?.id()))
+        .peekable();
+    let nearest = of_host.peek().copied();
+    of_host
+        .filter(|site| is_proved(*site))
+        .find_map(|site| source_of(Some(site)))
+        .or_else(|| first.filter(|it| nearest == Some(it.site.id()) || is_proved(it.site.id())))
 }
 
 /// Returns the domains above a host, nearest first and without the top-level domain.

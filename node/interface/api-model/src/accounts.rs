@@ -36,6 +36,9 @@ pub struct SignInOptions {
     pub mail: bool,
     /// The name of the single sign-on provider, or null if there is none.
     pub sso: Option<String>,
+    /// Whether passwords are turned off.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sso_required: bool,
     /// Whether any account exists.
     pub has_accounts: bool,
 }
@@ -73,6 +76,10 @@ pub enum AccountLinkKind {
     SecondFactor,
     /// Grants a role. To create an account, it needs `password`, and `email` unless the link has one.
     Invitation,
+    /// Gives an account the address to which the link was mailed, and ends its sessions. It does not sign the browser in.
+    EmailChange,
+    /// Confirms that an address wants a team's alerts and email reports. It does not sign the browser in.
+    Recipient,
 }
 
 /// Describes a link that has not been used yet.
@@ -147,6 +154,10 @@ pub struct SsoCallbackParameters {
     pub code: Option<String>,
     /// The state that the node sent to the provider.
     pub state: Option<String>,
+    /// The reason why the provider refused. It is logged.
+    pub error: Option<String>,
+    /// The provider's explanation. It is logged.
+    pub error_description: Option<String>,
 }
 
 /// An account.
@@ -170,6 +181,9 @@ pub struct UserDocument {
     pub has_password: bool,
     /// Whether signing in needs a second factor.
     pub has_totp: bool,
+    /// Whether the account is linked to an identity of the single sign-on provider.
+    #[serde(default)]
+    pub has_sso: bool,
     /// The number of unused recovery codes.
     pub recovery_codes: usize,
     /// When the account was created.
@@ -213,6 +227,9 @@ pub struct UserPatch {
     pub disabled: Option<bool>,
     /// Removes the second factor, and signs the user out everywhere.
     pub remove_totp: bool,
+    /// Removes the single sign-on identity, so that the next sign-on finds the account by its address.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unlink_sso: bool,
     /// Signs the user out everywhere.
     pub sign_out: bool,
 }
@@ -256,6 +273,25 @@ pub struct PasswordChange {
     pub totp: Option<String>,
     /// The new password: 8 to 256 characters that are not easy to guess.
     pub new_password: String,
+}
+
+/// A new address for the caller's own account.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EmailChange {
+    /// The new address.
+    pub email: String,
+    /// The current password, unless the account has none.
+    pub password: Option<String>,
+    /// A code from the authenticator app or a recovery code, if the account has a second factor.
+    pub totp: Option<String>,
+}
+
+/// The next step of a single sign-on.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct SsoRedirect {
+    /// The page of the provider that the browser must open.
+    pub url: String,
 }
 
 /// The secret for an authenticator app.

@@ -233,6 +233,9 @@ pub struct NotifierActivity {
     pub problem: Option<String>,
     /// Up to five notifications, newest first.
     pub notices: Vec<NotificationDocument>,
+    /// The recipients who get no emails, because they have not confirmed their address or their account is disabled.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed: Vec<String>,
 }
 
 /// One notification.

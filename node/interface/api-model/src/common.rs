@@ -59,6 +59,10 @@ pub enum ErrorCode {
     DomainNotProved,
     /// A limit on teams, sites, members or invitations is reached.
     LimitReached,
+    /// The service requires single sign-on.
+    SsoRequired,
+    /// The shared link or public dashboard does not show this.
+    NotShared,
 }
 
 /// Selects one page of a list.

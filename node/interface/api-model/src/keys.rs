@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{ApiTime, TextId, UserDocument};
+use crate::{ApiTime, GuestScope, TextId, UserDocument};
 
 /// The permission of a caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -176,6 +176,10 @@ pub struct SessionDocument {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub user: Option<UserDocument>,
+    /// The limits of a shared link or public dashboard, if it has any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub guest_scope: Option<GuestScope>,
 }
 
 /// Selects entries of the audit log.

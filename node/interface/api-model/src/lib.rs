@@ -21,6 +21,8 @@ mod forecast;
 #[cfg(test)]
 mod generate;
 pub mod generated_file;
+mod guests;
+mod holdings;
 mod imported_totals;
 mod imports;
 mod keys;
@@ -41,9 +43,9 @@ mod teams;
 
 pub use self::{
     accounts::*, alerts::*, analyses::*, archive::*, catalog::*, collect::*, common::*,
-    data_api::*, erasures::*, events::*, forecast::*, imported_totals::*, imports::*, keys::*,
-    overview::*, policy::*, quotas::*, rates::*, records::*, repair::*, reports::*, reprocess::*,
-    ring::*, routes::*, sites::*, sources::*, status::*, teams::*,
+    data_api::*, erasures::*, events::*, forecast::*, guests::*, holdings::*, imported_totals::*,
+    imports::*, keys::*, overview::*, policy::*, quotas::*, rates::*, records::*, repair::*,
+    reports::*, reprocess::*, ring::*, routes::*, sites::*, sources::*, status::*, teams::*,
 };
 
 /// The OpenAPI document of the HTTP API.

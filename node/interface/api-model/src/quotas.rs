@@ -1,11 +1,12 @@
-//! Quotas and usage of sites.
+//! Quotas and usage of teams and sites.
 
 use serde::{Deserialize, Serialize};
 
-/// The limits of a site. The number 0 means no limit, and null in a change restores the default.
+/// The limits of a team or site. The number 0 means no limit, and null in a change restores the default.
 ///
-/// The limits from `subscriptions` on apply to the site's own keys and links, not to keys for all sites. The last
-/// quarter of each shared resource is reserved for sites that hold none of it.
+/// A limit that is set for a site or team applies to it alone. A default is shared by all teams of one sponsor, and applies to
+/// each site without a team. Keys for all sites have separate shares. The last quarter of each shared resource is reserved for
+/// tenants that hold none of it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct QuotaLimits {
     /// Drops the site's events as `suspended`, pauses its notifications, and rejects its keys and links with 403.
@@ -54,12 +55,24 @@ pub struct QuotaLimits {
     /// Audit records of the site's keys; 1,000 of the ring's 10,000 by default. The site's oldest ones are evicted first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub audit_records: Option<u32>,
+    /// The sites of teams, including deleted ones that can be restored. By default, the node's `sites_per_team_max` applies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sites: Option<u32>,
+    /// Running reports of teams on each node; 32 by default. Seven times as many can wait.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reports: Option<u32>,
+    /// The size of teams' segments, funnels, annotations, links, alerts and settings, beyond which they cannot add or replace records; 8 MiB by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub record_bytes: Option<u64>,
+    /// Attempts to deliver an email or a webhook per hour; 300 by default. Further ones wait.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub notifications_per_hour: Option<u32>,
 }
 
-/// The quota of a site, or the defaults for all sites.
+/// The quota of a site or team, or the defaults.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct QuotaDocument {
-    /// The site's domain, or null for the defaults.
+    /// The site's domain, or null for a team and for the defaults.
     pub site: Option<String>,
     /// The limits in effect.
     pub limits: QuotaLimits,
@@ -73,6 +86,9 @@ pub struct QuotaDocument {
 pub struct UsageParameters {
     /// Returns only this site. Without it, the caller's key determines the sites.
     pub site: Option<String>,
+    /// Returns only the usage of this team.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub team: Option<u64>,
     /// A month such as `2026-05`, in each site's time zone. The default is the current month.
     pub month: Option<String>,
     /// The `next` value of the previous page.
@@ -81,7 +97,8 @@ pub struct UsageParameters {
     pub limit: Option<usize>,
 }
 
-/// The usage of one site in one month. It equals the site's reports, so imports and erasures change it.
+/// The usage of one site in one month. It equals the site's reports, so imports and erasures change it. A transferred site has
+/// one entry for each team, and the entry of a team's deleted site remains.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SiteUsage {
     /// The site's domain.
@@ -96,6 +113,13 @@ pub struct SiteUsage {
     pub events_per_month: u64,
     /// Whether the site is suspended.
     pub suspended: bool,
+    /// The team to which the events are billed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub team: Option<u64>,
+    /// Whether the team has deleted or transferred the site.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub former: bool,
 }
 
 /// The usage of one page of sites, oldest site first.
@@ -105,4 +129,17 @@ pub struct UsagePage {
     pub sites: Vec<SiteUsage>,
     /// The `after` parameter for the next page, or null on the last page.
     pub next: Option<u64>,
+}
+
+/// The state of a team's monthly limit.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct TeamUsage {
+    /// The events of the current month that count against the limit, including those of deleted and transferred sites.
+    pub events: u64,
+    /// The limit, or 0 if there is none.
+    pub events_per_month: u64,
+    /// The number of teams that share the limit, and whose events are included.
+    pub teams: usize,
+    /// Whether the team is suspended.
+    pub suspended: bool,
 }

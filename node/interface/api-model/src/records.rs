@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{ApiTime, StatsFilter};
+use crate::{ApiTime, GuestScope, StatsFilter};
 
 /// The id and author of a stored record.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -133,6 +133,9 @@ pub struct NewSharedLink {
     /// A password of 8 to 256 characters that visitors of the link must enter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
+    /// The limits of the link. Without it, their defaults apply.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scope: Option<GuestScope>,
 }
 
 /// A link that shows a site's dashboard without a key.
@@ -148,6 +151,14 @@ pub struct LinkDocument {
     /// Whether the link needs a password.
     #[serde(default)]
     pub has_password: bool,
+    /// The limits of the link. A link from before feature level 16 has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub scope: Option<GuestScope>,
+    /// Says what a link without limits reveals.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub warning: Option<String>,
     /// The link with its secret. It is returned only when the link is created.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

@@ -130,7 +130,7 @@ routes! {
         }
         /// Forecasts a metric and lists its anomalies.
         ///
-        /// A node accepts 8 concurrent forecasts for one site (429 beyond that) and 128 in total (503), and stops one
+        /// A node accepts 8 concurrent forecasts for one tenant (429 beyond that) and 128 in total (503), and stops one
         /// after 30 seconds.
         Forecast: POST "/api/v1/forecast", ViewSite { body::<ForecastRequestBody>(), json::<ForecastDocument>(200) }
     }
@@ -302,6 +302,12 @@ routes! {
         GetQuota: GET "/api/v1/sites/{domain}/quota", AdminSite { json::<QuotaDocument>(200) }
         /// Overrides limits for one site.
         ChangeQuota: PATCH "/api/v1/sites/{domain}/quota", AdminGlobal { body::<QuotaLimits>(), json::<QuotaDocument>(200) }
+        /// Returns the quota of a team.
+        GetTeamQuota: GET "/api/v1/teams/{team}/quota", ViewTeam { json::<QuotaDocument>(200) }
+        /// Overrides limits for one team. The status is 409 while some node is below feature level 16.
+        ChangeTeamQuota: PATCH "/api/v1/teams/{team}/quota", AdminGlobal { body::<QuotaLimits>(), json::<QuotaDocument>(200) }
+        /// Returns how much of its monthly limit a team has used.
+        GetTeamUsage: GET "/api/v1/teams/{team}/usage", ViewTeam { json::<TeamUsage>(200) }
         /// Returns the events of sites in one month, for billing.
         GetUsage: GET "/api/v1/usage", AdminSite { query::<UsageParameters>(), json::<UsagePage>(200) }
     }
@@ -369,13 +375,13 @@ routes! {
         /// 300 attempts per hour on this node (429 beyond that).
         TestAlert: POST "/api/v1/sites/{domain}/alerts/{id}/test", AdminSite { json::<WebhookTestResult>(200) }
         /// Shows the page that an email's unsubscribe link opens. It changes nothing.
-        ConfirmUnsubscribe: GET "/api/v1/unsubscribe/{token}", Public { content(200, HTML) }
+        ConfirmUnsubscribe: GET "/api/v1/unsubscribe/{token}", Public { content(200, HTML), content(404, HTML) }
         /// Removes the recipient of an email from its alert or email report (RFC 8058).
         ///
         /// Any node accepts the link, and repeating the request has no effect. The status is 404 for an invalid link.
         /// Emails have the link if `public_url` is set and all nodes are at feature level 7. Mail providers offer it
         /// only if it uses HTTPS and the SMTP server's DKIM signature covers both `List-Unsubscribe` headers.
-        Unsubscribe: POST "/api/v1/unsubscribe/{token}", Public { content(200, HTML) }
+        Unsubscribe: POST "/api/v1/unsubscribe/{token}", Public { content(200, HTML), content(404, HTML) }
         /// Lists the email reports of a site.
         ListEmailReports: GET "/api/v1/sites/{domain}/reports", AdminSite { json::<EmailReportList>(200) }
         /// Adds an email report and sends the latest period at once.
@@ -411,6 +417,10 @@ routes! {
         ListLinks: GET "/api/v1/sites/{domain}/links", AdminSite { json::<LinkList>(200) }
         /// Creates a shared link. A site holds up to 100 links.
         AddLink: POST "/api/v1/sites/{domain}/links", AdminSite { body::<NewSharedLink>(), json::<LinkDocument>(201) }
+        /// Replaces the limits of a shared link. Its URL stays the same.
+        ChangeLinkScope: PUT "/api/v1/sites/{domain}/links/{id}/scope", AdminSite {
+            body::<GuestScope>(), json::<LinkDocument>(200)
+        }
         /// Revokes a shared link.
         RemoveLink: DELETE "/api/v1/sites/{domain}/links/{id}", AdminSite { json::<RemovedRecord>(200) }
         /// Creates a link that signs a browser in once with the caller's key.
@@ -427,6 +437,8 @@ routes! {
         GetSignInOptions: GET "/api/v1/sign-in", Public { json::<SignInOptions>(200) }
         /// Redirects the browser to the single sign-on provider.
         StartSso: GET "/api/v1/sso", Public { query::<SsoStartParameters>(), empty(303) }
+        /// Starts a single sign-on that accepts an invitation, and creates an account if necessary.
+        StartInvitedSso: POST "/api/v1/sso/invitation", Public { body::<AccountLinkToken>(), json::<SsoRedirect>(200) }
         /// Completes a single sign-on. Register this URL with the provider.
         ///
         /// After a failure, the browser is redirected to `/-/sign-in?sso=failed`, or to `/-/sign-in?sso=no_account`.
@@ -467,6 +479,14 @@ routes! {
         DeleteAccount: POST "/api/v1/account/delete", Account { body::<Reauthentication>(), empty(204) }
         /// Changes the caller's password, ends all sessions and sets a new cookie.
         ChangePassword: POST "/api/v1/account/password", Account { body::<PasswordChange>(), empty(204) }
+        /// Mails a link that changes the caller's address to the new one.
+        ///
+        /// The response is the same whether or not that address has an account.
+        ChangeEmail: POST "/api/v1/account/email", Account { body::<EmailChange>(), empty(202) }
+        /// Starts a single sign-on whose identity replaces that of the caller's account, whatever its address.
+        ///
+        /// The browser returns to `/-/account?sso=linked` or `/-/account?sso=failed`.
+        LinkSso: POST "/api/v1/account/sso", Account { body::<Reauthentication>(), json::<SsoRedirect>(200) }
         /// Creates a secret for an authenticator app. It has no effect until it is enabled.
         StartTotp: POST "/api/v1/account/totp", Account { body::<Reauthentication>(), json::<TotpSetupDocument>(200) }
         /// Enables the new secret, ends all sessions and sets a new cookie.
@@ -522,8 +542,14 @@ routes! {
         ChangeTeamMember: PATCH "/api/v1/teams/{team}/members/{id}", OwnTeam {
             body::<RoleChange>(), json::<MemberDocument>(200)
         }
-        /// Removes a member from a team.
-        RemoveTeamMember: DELETE "/api/v1/teams/{team}/members/{id}", OwnTeam { json::<RemovedRecord>(200) }
+        /// Lists the other access that the removal of a member would end.
+        ListTeamMemberHoldings: GET "/api/v1/teams/{team}/members/{id}/holdings", OwnTeam {
+            query::<RemovalParameters>(), json::<HoldingList>(200)
+        }
+        /// Removes a member from a team, and ends the person's other access.
+        RemoveTeamMember: DELETE "/api/v1/teams/{team}/members/{id}", OwnTeam {
+            query::<RemovalParameters>(), json::<RemovedMember>(200)
+        }
         /// Removes the caller from the members of a team.
         LeaveTeam: DELETE "/api/v1/teams/{team}/membership", Account { empty(204) }
         /// Lists the open invitations to a team.
@@ -548,8 +574,14 @@ routes! {
         ChangeSiteMember: PATCH "/api/v1/sites/{domain}/members/{id}", OwnSite {
             body::<RoleChange>(), json::<MemberDocument>(200)
         }
-        /// Removes a member from a site.
-        RemoveSiteMember: DELETE "/api/v1/sites/{domain}/members/{id}", OwnSite { json::<RemovedRecord>(200) }
+        /// Lists the other access that the removal of a member would end.
+        ListSiteMemberHoldings: GET "/api/v1/sites/{domain}/members/{id}/holdings", OwnSite {
+            query::<RemovalParameters>(), json::<HoldingList>(200)
+        }
+        /// Removes a member from a site, and ends the person's other access.
+        RemoveSiteMember: DELETE "/api/v1/sites/{domain}/members/{id}", OwnSite {
+            query::<RemovalParameters>(), json::<RemovedMember>(200)
+        }
         /// Removes the caller from the members of a site.
         LeaveSite: DELETE "/api/v1/sites/{domain}/membership", Account { empty(204) }
         /// Lists the open invitations to a site.
@@ -562,7 +594,11 @@ routes! {
         RemoveSiteInvitation: DELETE "/api/v1/sites/{domain}/invitations/{id}", OwnSite {
             json::<RemovedRecord>(200)
         }
-        /// Moves a site to another team. The caller must own the team that has it.
+        /// Lists the access that a transfer would end.
+        ListTransferHoldings: GET "/api/v1/sites/{domain}/transfer", OwnSite {
+            query::<TransferParameters>(), json::<HoldingList>(200)
+        }
+        /// Moves a site to another team, and ends the access of people outside of it. The caller must own the team that has it.
         TransferSite: POST "/api/v1/sites/{domain}/transfer", OwnSite {
             body::<SiteTransfer>(), json::<SiteDocument>(200)
         }
@@ -570,9 +606,9 @@ routes! {
         StartDomainClaim: POST "/api/v1/domain-claims", Account {
             body::<DomainClaim>(), json::<DomainClaimDocument>(200)
         }
-        /// Checks the proof, takes the domain from the site that has it, and adds a new site.
+        /// Checks the proof, reserves the domain and its subdomains for a team, and adds a site unless the caller owns one.
         ///
-        /// The former site keeps its data under a name that ends in `.invalid`. A site without a team keeps its domain.
+        /// Other teams' sites keep their data under names that end in `.invalid`. A site without a team keeps its domain.
         FinishDomainClaim: POST "/api/v1/domain-claims/verify", Account { body::<NewSite>(), json::<SiteDocument>(201) }
     }
 

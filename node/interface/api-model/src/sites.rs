@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{ApiTime, MemberRole, TeamDocument, TextId};
+use crate::{ApiTime, GuestScope, MemberRole, TeamDocument, TextId};
 
 /// A site and its settings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -67,6 +67,13 @@ pub struct SiteDocument {
     /// Whether anyone may view the dashboard.
     #[serde(default)]
     pub public: bool,
+    /// The limits of the public dashboard. One that was made public before feature level 16 has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub public_scope: Option<GuestScope>,
+    /// Tells editors and owners that a link or the public dashboard has no limits, so that guests can single out a person.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_unlimited_guests: bool,
     /// The origins whose pages may embed the dashboard.
     #[serde(default)]
     pub embed_origins: Vec<String>,
@@ -193,9 +200,12 @@ pub struct SitePatch {
     /// Up to 50 hosts whose pages' events are dropped. Subdomains are included.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub excluded_hosts: Option<Vec<String>>,
-    /// Lets anyone view the dashboard, including revenue.
+    /// Lets anyone view the dashboard, within `public_scope`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub public: Option<bool>,
+    /// The limits of the public dashboard.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub public_scope: Option<GuestScope>,
     /// Up to 50 origins, such as `https://example.org`, whose pages may show `/DOMAIN?embed` in a frame.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub embed_origins: Option<Vec<String>>,

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{ApiTime, UserLanguage};
+use crate::{ApiTime, HoldingKind, UserLanguage};
 
 /// The rights of a member. Each role includes the previous ones.
 #[derive(
@@ -150,9 +150,12 @@ pub struct InvitationList {
 pub struct SiteTransfer {
     /// The id of a team in which the caller is an owner or editor.
     pub team: u64,
+    /// The kinds of access that people outside of the new team keep: `role`, `link`, `report` or `alert`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub keep: Vec<HoldingKind>,
 }
 
-/// A domain that another team's site uses.
+/// A domain that the caller controls.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DomainClaim {

@@ -134,16 +134,23 @@ enum Credential {
     Cookie(String),
 }
 
-/// Returns the `Authorization` header of a request, or else its session cookie.
+/// Returns the key in the headers of a request, or else its session cookie.
 fn credential(request: &HttpRequest) -> Result<Credential, ApiError> {
-    let header = request.headers().get(header::AUTHORIZATION);
-    let header = header.and_then(|value| value.to_str().ok());
-    if header.is_none()
-        && let Some(secret) = session::secret(request)?
-    {
-        return Ok(Credential::Cookie(secret));
+    match header_key(request.headers()) {
+        Ok(secret) => Ok(Credential::Header(secret.to_owned())),
+        Err(missing) => session::secret(request)?
+            .map(Credential::Cookie)
+            .ok_or(missing),
     }
-    Ok(Credential::Header(bearer_secret(header)?.to_owned()))
+}
+
+/// Returns the bearer key of a request. Any other `Authorization` header belongs to a proxy.
+fn header_key(headers: &header::HeaderMap) -> Result<&str, ApiError> {
+    bearer_secret(
+        headers
+            .get(header::AUTHORIZATION)
+            .and_then(|value| value.to_str().ok()),
+    )
 }
 
 /// Returns a service that the application has registered.

@@ -7,7 +7,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use reqwest::{
     Certificate, Method, RequestBuilder, StatusCode,
     header::{CONTENT_TYPE, WARNING},
@@ -77,6 +77,8 @@ pub(super) struct FailedRequest {
 pub(super) struct Client {
     http: reqwest::Client,
     base: String,
+    /// The user and password for a proxy's Basic authentication.
+    proxy_login: Option<(String, String)>,
     token: Option<String>,
 }
 
@@ -108,17 +110,28 @@ impl Client {
             (None, None) => None,
         };
         let mut http = reqwest::Client::builder().no_proxy();
+        let (base, proxy_login) = split_login(&base);
+        if proxy_login.is_some() {
+            // Unlike `Authorization`, the key header would follow a redirect to another host.
+            http = http.redirect(reqwest::redirect::Policy::none());
+        }
         for authority in load_ca_certificates(arguments.ca.as_deref())? {
             http = http.add_root_certificate(authority);
         }
         let http = http.build().map_err(ExitError::failure)?;
-        Ok(Self { http, base, token })
+        Ok(Self {
+            http,
+            base,
+            proxy_login,
+            token,
+        })
     }
 
     /// Returns a client with the same key for another node of the ring.
     pub(super) fn at(&self, address: &str) -> Self {
         Self {
             base: address.to_owned(),
+            proxy_login: self.proxy_login.clone().filter(|_| address == self.base),
             ..self.clone()
         }
     }
@@ -221,8 +234,14 @@ impl Client {
 
     /// Builds a request with the caller's token.
     pub(super) fn request(&self, method: Method, path: &str) -> RequestBuilder {
-        let request = self.http.request(method, format!("{}{path}", self.base));
+        let mut request = self.http.request(method, format!("{}{path}", self.base));
+        if let Some((user, password)) = &self.proxy_login {
+            request = request.basic_auth(user, Some(password));
+        }
         match &self.token {
+            Some(token) if self.proxy_login.is_some() => {
+                request.header("x-ringtail-key", token.as_str())
+            }
             Some(token) => request.bearer_auth(token),
             None => request,
         }
@@ -369,7 +388,7 @@ pub(super) fn server_address(text: &str) -> Result<String, String> {
     };
     let is_valid = reqwest::Url::parse(&address)
         .is_ok_and(|url| ["http", "https"].contains(&url.scheme()) && url.has_host());
-    if is_valid {
+    if is_valid && !address.contains(['?', '#']) {
         Ok(address.trim_end_matches('/').to_owned())
     } else {
         Err(
@@ -377,6 +396,24 @@ pub(super) fn server_address(text: &str) -> Result<String, String> {
                 .to_owned(),
         )
     }
+}
+
+/// Separates the user and password from an address, so that messages do not show them.
+fn split_login(address: &str) -> (String, Option<(String, String)>) {
+    let url = reqwest::Url::parse(address).ok();
+    let Some(url) = url.filter(|url| !url.username().is_empty()) else {
+        return (address.to_owned(), None);
+    };
+    let decoded = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
+    let password = decoded(url.password().unwrap_or_default());
+    let (origin, path) = (
+        url.origin().ascii_serialization(),
+        url.path().trim_end_matches('/'),
+    );
+    (
+        format!("{origin}{path}"),
+        Some((decoded(url.username()), password)),
+    )
 }
 
 fn load_ca_certificates(file: Option<&Path>) -> Result<Vec<Certificate>, ExitError> {
@@ -500,9 +537,17 @@ mod tests {
         check("localhost:8080/", Some("http://localhost:8080"));
         check("https://a.example/", Some("https://a.example"));
         check("[::1]:8080", Some("http://[::1]:8080"));
-        for text in ["", "ftp://a.example", "http://", "a b"] {
+        check("a.example/stats/", Some("http://a.example/stats"));
+        for text in ["", "ftp://a.example", "http://", "a b", "a.example/?b"] {
             check(text, None);
         }
+    }
+
+    #[test]
+    fn proxy_login_is_decoded_and_removed_from_the_address() {
+        let (base, login) = split_login("https://office:a%40b@a.example:8443/stats");
+        assert_eq!(base, "https://a.example:8443/stats");
+        assert_eq!(login, Some(("office".to_owned(), "a@b".to_owned())));
     }
 
     #[test]

@@ -1,7 +1,9 @@
 //! `ringtail member …`
 
 use clap::{Args, Subcommand, ValueEnum};
-use ringtail_api_model::{MemberDocument, MemberPage, MemberRole, NewMember, RemovedRecord};
+use ringtail_api_model::{
+    Holding, HoldingList, MemberDocument, MemberPage, MemberRole, NewMember, RemovedMember,
+};
 
 use super::{
     client::{Client, encoded},
@@ -54,12 +56,18 @@ enum Command {
         #[command(flatten)]
         target: Target,
     },
-    /// Remove a member.
+    /// Remove a member, and end the person's other roles, keys, links, reports and alerts.
     Remove {
         #[command(flatten)]
         target: Target,
         /// The email address of the user.
         email: String,
+        /// The kinds of access to keep, separated by commas.
+        #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = ["role", "link", "report", "alert"])]
+        keep: Vec<String>,
+        /// Only list the access that would end.
+        #[arg(long)]
+        dry_run: bool,
     },
 }
 
@@ -104,11 +112,35 @@ pub(super) async fn run(
                 |page| field_table!(page.members; id, email, name, role, since),
             )
         }
-        Command::Remove { target, email } => {
+        Command::Remove {
+            target,
+            email,
+            keep,
+            dry_run,
+        } => {
             let path = format!("{}/{}", target.path(), user::find(client, &email).await?);
-            output.show(&client.delete::<RemovedRecord>(&path).await?, |removed| {
-                format!("removed member {}", removed.id)
+            let keep = keep.join(",");
+            if dry_run {
+                let list = client
+                    .get::<HoldingList>(&format!("{path}/holdings?keep={keep}"))
+                    .await?;
+                return output.show(&list, |list| holdings_table(&list.holdings));
+            }
+            let removed = client
+                .delete::<RemovedMember>(&format!("{path}?keep={keep}"))
+                .await?;
+            output.show(&removed, |removed| match &removed.holdings[..] {
+                [] => format!("removed member {}", removed.id),
+                holdings => format!(
+                    "removed member {}\n{}",
+                    removed.id,
+                    holdings_table(holdings)
+                ),
             })
         }
     }
+}
+
+fn holdings_table(holdings: &[Holding]) -> String {
+    field_table!(holdings; site, kind, id, name, ends)
 }

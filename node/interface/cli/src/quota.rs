@@ -12,9 +12,12 @@ use crate::exit::ExitError;
 
 #[derive(Args)]
 pub struct QuotaArguments {
-    /// The site's domain. Without it, the command concerns the defaults for all sites.
+    /// The site's domain. Without a site or team, the command concerns the defaults.
     #[arg(long, global = true, value_name = "DOMAIN")]
     site: Option<String>,
+    /// The id of a team.
+    #[arg(long, global = true, value_name = "ID", conflicts_with = "site")]
+    team: Option<u64>,
     #[command(subcommand)]
     command: Command,
 }
@@ -36,6 +39,9 @@ pub struct UsageArguments {
     /// The site's domain. The default is all sites of the key.
     #[arg(long, value_name = "DOMAIN")]
     site: Option<String>,
+    /// The id of a team.
+    #[arg(long, value_name = "ID")]
+    team: Option<u64>,
     /// A month such as 2026-05. The default is the current month.
     #[arg(long)]
     month: Option<String>,
@@ -59,9 +65,10 @@ pub(super) async fn run(
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let path = match &arguments.site {
-        Some(site) => format!("/api/v1/sites/{}/quota", encoded(site)),
-        None => "/api/v1/quota".to_owned(),
+    let path = match (&arguments.site, arguments.team) {
+        (Some(site), _) => format!("/api/v1/sites/{}/quota", encoded(site)),
+        (None, Some(team)) => format!("/api/v1/teams/{team}/quota"),
+        (None, None) => "/api/v1/quota".to_owned(),
     };
     let quota: Reply<QuotaDocument> = match arguments.command {
         Command::Show => client.get(&path).await?,
@@ -82,7 +89,11 @@ pub(super) async fn usage(
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let filters = [("site", arguments.site), ("month", arguments.month)];
+    let filters = [
+        ("site", arguments.site),
+        ("team", arguments.team.map(|id| id.to_string())),
+        ("month", arguments.month),
+    ];
     let filters = filters
         .iter()
         .filter_map(|(name, value)| Some(format!("&{name}={}", encoded(value.as_ref()?))));
@@ -97,6 +108,6 @@ pub(super) async fn usage(
     let all = Reply::<UsagePage>::parse(serde_json::to_value(all).map_err(ExitError::failure)?)?;
     output.show(
         &all,
-        |all| field_table!(all.sites; site, month, events, pageviews, events_per_month, suspended),
+        |all| field_table!(all.sites; site, month, events, pageviews, events_per_month, suspended, team, former),
     )
 }

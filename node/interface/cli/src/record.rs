@@ -2,8 +2,9 @@
 
 use clap::{Args, Subcommand};
 use ringtail_api_model::{
-    AnnotationDocument, AnnotationList, LinkDocument, LinkList, NewAnnotation, NewSegment,
-    NewSharedLink, RemovedRecord, SegmentDocument, SegmentList, StatsFilter,
+    AnnotationDocument, AnnotationList, GuestReport, GuestScope, LinkDocument, LinkList,
+    NewAnnotation, NewSegment, NewSharedLink, RemovedRecord, SegmentDocument, SegmentList,
+    StatsFilter,
 };
 use serde::{Serialize, de::DeserializeOwned};
 
@@ -100,6 +101,19 @@ pub struct LinkArguments {
     /// The number of days until the link expires. By default, it never expires.
     #[arg(long, value_name = "DAYS")]
     expires_days: Option<u32>,
+    /// The id of a segment to which the link is limited.
+    #[arg(long, value_name = "ID")]
+    segment: Option<u64>,
+    /// The reports to show, such as `pages,sources`. The default is all except `properties` and `search_terms`.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_report)]
+    reports: Option<Vec<GuestReport>>,
+    /// Hide revenue, orders and products.
+    #[arg(long)]
+    hide_sales: bool,
+}
+
+fn parse_report(name: &str) -> serde_json::Result<GuestReport> {
+    serde_json::from_value(name.into())
 }
 
 impl Record for SegmentArguments {
@@ -153,11 +167,24 @@ impl Record for LinkArguments {
     type List = LinkList;
 
     fn into_request(self) -> impl Serialize {
-        let Self { name, expires_days } = self;
+        let Self {
+            name,
+            expires_days,
+            segment,
+            reports,
+            hide_sales,
+        } = self;
+        let scope = GuestScope {
+            segment,
+            reports: reports.unwrap_or(GuestScope::default().reports),
+            hide_sales,
+        };
         NewSharedLink {
             name,
             expires_days,
             password: None,
+            // An older node rejects the field.
+            scope: (scope != GuestScope::default()).then_some(scope),
         }
     }
 
@@ -167,7 +194,7 @@ impl Record for LinkArguments {
     }
 
     fn render_list(list: &LinkList) -> String {
-        field_table!(list.links; origin.id, name, expires, origin.made_by)
+        field_table!(list.links; origin.id, name, expires, origin.made_by, warning)
     }
 }
 

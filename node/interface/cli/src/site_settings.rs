@@ -119,6 +119,7 @@ impl From<SiteSettings> for SitePatch {
             excluded_hosts: flags.excluded_hosts.map(|names| names.0),
             embed_origins: flags.embed_origins.map(|names| names.0),
             public: flags.public,
+            public_scope: None,
             client_ids: flags.client_ids,
             sales_need_key: flags.sales_need_key,
             currency: flags.currency,

@@ -56,6 +56,9 @@ enum Command {
         /// Remove the second factor.
         #[arg(long)]
         remove_totp: bool,
+        /// Remove the single sign-on identity, so that the next sign-on finds the account by its address.
+        #[arg(long)]
+        unlink_sso: bool,
         /// End all sessions.
         #[arg(long)]
         sign_out: bool,
@@ -121,6 +124,7 @@ pub(super) async fn run(
             operator,
             disabled,
             remove_totp,
+            unlink_sso,
             sign_out,
         } => {
             let patch = UserPatch {
@@ -128,6 +132,7 @@ pub(super) async fn run(
                 operator,
                 disabled,
                 remove_totp,
+                unlink_sso,
                 sign_out,
             };
             let user = client

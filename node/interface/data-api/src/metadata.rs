@@ -43,6 +43,8 @@ impl CustomDefinitions {
         let rows = match reader.read(query).await {
             // The days have too many events to scan, or have expired. Reports accept unlisted keys all the same.
             Err(error) if error.code == Code::InvalidArgument => return Ok(()),
+            // A guest may not see properties.
+            Err(error) if error.code == Code::PermissionDenied => return Ok(()),
             rows => rows?,
         };
         let keys = rows.into_iter().flat_map(|row| row.dimensions);

@@ -4,6 +4,7 @@ use std::{fs, net::SocketAddr};
 
 use ringtail_accounts::{DomainProver, SsoClient, SsoOptions};
 use ringtail_api_model::{ApiRoute, SignUpMode};
+use ringtail_metadata::Domain;
 use ringtail_services::{accounts::AccountOptions, forecast::ForecastService};
 
 use super::Config;
@@ -60,6 +61,9 @@ fn build(config: &Config, notifications: &ForecastService) -> Result<AccountOpti
 
 fn sso_options(config: &Config) -> Result<Option<SsoOptions>, String> {
     if config.oidc_issuer.is_empty() {
+        if config.oidc_required {
+            return Err("oidc_required requires oidc_issuer".to_owned());
+        }
         return Ok(None);
     }
     let base = public_url(config).filter(|_| !config.oidc_client_id.is_empty());
@@ -70,6 +74,11 @@ fn sso_options(config: &Config) -> Result<Option<SsoOptions>, String> {
         .transpose();
     let secret =
         secret.map_err(|error| format!("oidc_client_secret_file {}: {error}", file.display()))?;
+    let domain = |name: &String| {
+        Domain::parse(name)
+            .map(|it| it.to_string())
+            .map_err(|error| format!("oidc_domains: {error}"))
+    };
     Ok(Some(SsoOptions {
         name: config.oidc_name.clone(),
         issuer: config.oidc_issuer.clone(),
@@ -77,6 +86,14 @@ fn sso_options(config: &Config) -> Result<Option<SsoOptions>, String> {
         client_secret: secret.map(|secret| secret.trim_end().to_owned()),
         redirect_url: format!("{base}{}", ApiRoute::FinishSso.path()),
         creates_accounts: config.oidc_creates_accounts,
+        trusts_addresses: config.oidc_trusts_addresses,
+        audiences: config.oidc_audiences.clone(),
+        domains: config
+            .oidc_domains
+            .iter()
+            .map(domain)
+            .collect::<Result<_, _>>()?,
+        is_required: config.oidc_required,
     }))
 }
 

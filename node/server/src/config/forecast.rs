@@ -2,7 +2,10 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use ringtail_notify::{MailOptions, Mailer, NotificationTransport, SmtpSecurity, WebhookClient};
+use ringtail_notify::{
+    MailOptions, Mailer, NotificationTransport, OAuthOptions, SmtpSecret, SmtpSecurity,
+    WebhookClient,
+};
 use ringtail_services::forecast::ForecastService;
 
 use super::Config;
@@ -20,10 +23,6 @@ pub(crate) fn open(config: &Config) -> Result<ForecastService, ExitError> {
 
 fn build_transport(config: &Config) -> Result<NotificationTransport, String> {
     let public_url = Some(config.public_url.clone()).filter(|url| !url.is_empty());
-    let is_web = |url: &String| url.starts_with("https://") || url.starts_with("http://");
-    if !public_url.as_ref().is_none_or(is_web) {
-        return Err("public_url must start with https:// or http://".to_owned());
-    }
     let mailer = mail_options(config)?.map(Mailer::new).transpose();
     Ok(NotificationTransport::new(
         mailer.map_err(|error| error.message)?,
@@ -57,22 +56,48 @@ fn mail_options(config: &Config) -> Result<Option<MailOptions>, String> {
             ));
         }
     };
-    let read = |key: &str, file: &Path| {
-        fs::read_to_string(file).map_err(|error| format!("{key} {}: {error}", file.display()))
-    };
-    let password = (!config.smtp_user.is_empty())
-        .then(|| read("smtp_password_file", &config.smtp_password_file));
     let ca_file = &config.smtp_ca_file;
     let authorities = (!ca_file.as_os_str().is_empty()).then(|| read("smtp_ca_file", ca_file));
     Ok(Some(MailOptions {
         host: host.to_owned(),
         port,
         security,
-        login: password
-            .transpose()?
-            .map(|password| (config.smtp_user.clone(), password.trim_end().to_owned())),
+        login: smtp_secret(config)?.map(|secret| (config.smtp_user.clone(), secret)),
         authorities: authorities.transpose()?.map(String::into_bytes),
         from: config.mail_from.clone(),
         public_url: Some(config.public_url.clone()).filter(|url| !url.is_empty()),
     }))
+}
+
+fn smtp_secret(config: &Config) -> Result<Option<SmtpSecret>, String> {
+    let secret_file = &config.smtp_oauth_client_secret_file;
+    let are_missing = [
+        config.smtp_oauth_token_url.is_empty(),
+        config.smtp_oauth_client_id.is_empty(),
+        secret_file.as_os_str().is_empty(),
+    ];
+    if are_missing == [true; 3] {
+        let password = (!config.smtp_user.is_empty())
+            .then(|| read("smtp_password_file", &config.smtp_password_file));
+        return Ok(password
+            .transpose()?
+            .map(|password| SmtpSecret::Password(password.trim_end().to_owned())));
+    }
+    if are_missing.contains(&true) || config.smtp_user.is_empty() {
+        return Err("XOAUTH2 requires smtp_user, smtp_oauth_token_url, smtp_oauth_client_id and smtp_oauth_client_secret_file".to_owned());
+    }
+    if !config.smtp_password_file.as_os_str().is_empty() {
+        return Err("set either smtp_password_file or smtp_oauth_token_url".to_owned());
+    }
+    let secret = read("smtp_oauth_client_secret_file", secret_file)?;
+    Ok(Some(SmtpSecret::OAuth(OAuthOptions {
+        token_url: config.smtp_oauth_token_url.clone(),
+        client_id: config.smtp_oauth_client_id.clone(),
+        client_secret: secret.trim_end().to_owned(),
+        scope: config.smtp_oauth_scope.clone(),
+    })))
+}
+
+fn read(key: &str, file: &Path) -> Result<String, String> {
+    fs::read_to_string(file).map_err(|error| format!("{key} {}: {error}", file.display()))
 }

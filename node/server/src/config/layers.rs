@@ -9,7 +9,7 @@ use std::{
 };
 
 use super::{
-    Config, UnknownVariable,
+    Config, UnknownVariable, acme,
     environment::{self, unknown_variables},
 };
 use crate::exit::{ExitError, ExitKind};
@@ -30,6 +30,8 @@ pub(crate) struct ConfigFlags {
     pub postgres_address: Option<SocketAddr>,
     /// `--peer`
     pub peer_address: Option<SocketAddr>,
+    /// `--domain`
+    pub domain: Option<String>,
     /// `--tls-cert`
     pub tls_certificate_file: Option<PathBuf>,
     /// `--tls-key`
@@ -82,6 +84,7 @@ impl ConfigLayers {
         )
         .map_err(|error| usage_error(format!("configuration: {error}")))?;
         self.flags.apply(&mut config, &mut origins);
+        acme::apply_defaults(&mut config, &mut origins);
         config.validate()?;
         Ok(LoadedConfig {
             config,
@@ -124,6 +127,8 @@ impl ConfigFlags {
         );
         let from = ("peer_address", "--peer");
         set(&mut config.peer_address, &self.peer_address, from, origins);
+        let from = ("domain", "--domain");
+        set(&mut config.domain, &self.domain, from, origins);
         let from = ("tls_certificate_file", "--tls-cert");
         let certificate = &mut config.tls_certificate_file;
         set(certificate, &self.tls_certificate_file, from, origins);

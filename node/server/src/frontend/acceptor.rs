@@ -13,7 +13,7 @@ use tokio_util::either::Either;
 use tonic::transport::server::TcpConnectInfo;
 
 use super::connection::{ClientConnection, ClientStream, ConnectionMonitor};
-use crate::proxy_protocol::ProxyProtocol;
+use crate::{acme::VALIDATION_PROTOCOL, proxy_protocol::ProxyProtocol};
 
 /// The first byte of a TLS handshake.
 const HANDSHAKE: u8 = 0x16;
@@ -92,7 +92,14 @@ async fn negotiate_tls(mut stream: TcpStream, tls: &TlsAcceptor) -> io::Result<C
     let mut first = [0];
     stream.peek(&mut first).await?;
     if first == [HANDSHAKE] {
-        return tls.accept(stream).await.map(Either::Right);
+        let mut stream = tls.accept(stream).await?;
+        if stream.get_ref().1.alpn_protocol() == Some(VALIDATION_PROTOCOL) {
+            stream.shutdown().await?;
+            return Err(io::Error::other(
+                "an ACME validation ends with its handshake",
+            ));
+        }
+        return Ok(Either::Right(stream));
     }
     let peer = stream.peer_addr()?.ip();
     if peer.to_canonical().is_loopback() || peer == stream.local_addr()?.ip() {

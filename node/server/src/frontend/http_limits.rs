@@ -175,8 +175,14 @@ impl ActiveRequest {
         }
         let mut state = monitor.0.lock();
         let authorization = request.headers().get(AUTHORIZATION);
-        state.has_key =
-            authorization.is_some_and(|it| state.limits.check_key(&state.slot, it.as_bytes()));
+        // Behind Basic authentication, the `authorization` header belongs to the proxy.
+        let secret = request.headers().get("x-ringtail-key");
+        state.has_key = match secret.and_then(|it| it.to_str().ok()) {
+            Some(secret) => state.limits.check_secret(&state.slot, secret),
+            None => {
+                authorization.is_some_and(|it| state.limits.check_key(&state.slot, it.as_bytes()))
+            }
+        };
         state.set_phase(Phase::Handling);
         state.has_unread_body = has_body;
         if !has_body {

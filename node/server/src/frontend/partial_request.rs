@@ -56,7 +56,12 @@ impl ClientLimits {
     /// Returns `true` if a request's `authorization` header has a valid key, and records that in `slot`. Each request is
     /// checked, because a proxy shares its connections between clients.
     pub(super) fn check_key(&self, slot: &ConnectionSlot, authorization: &[u8]) -> bool {
-        let has_key = secret(authorization).is_some_and(|it| (self.is_key)(it.trim()));
+        secret(authorization).is_some_and(|secret| self.check_secret(slot, &secret))
+    }
+
+    /// Like [`Self::check_key`], for a secret without a scheme.
+    pub(super) fn check_secret(&self, slot: &ConnectionSlot, secret: &str) -> bool {
+        let has_key = (self.is_key)(secret.trim());
         if has_key && !slot.has_key() {
             slot.record_key();
         }

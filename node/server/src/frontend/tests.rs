@@ -356,15 +356,20 @@ async fn http_connections_without_a_key_yield_their_slots() {
         timeout(TIMEOUT, client.read_u8()).await.unwrap().unwrap();
         client
     };
-    let mut keyed = open("valid").await;
+    let keyed = [
+        open("valid").await,
+        open("proxy\r\nx-ringtail-key: valid").await,
+    ];
     let mut keyless = Vec::new();
     for _ in 0..100 {
         keyless.push(open("wrong").await);
     }
     open("valid").await;
     read_until_closed(&mut keyless[0]).await;
-    keyed.write_all(post(0).as_bytes()).await.unwrap();
-    assert!(read_until_closed(&mut keyed).await.ends_with("\r\n0"));
+    for mut keyed in keyed {
+        keyed.write_all(post(0).as_bytes()).await.unwrap();
+        assert!(read_until_closed(&mut keyed).await.ends_with("\r\n0"));
+    }
     server.abort().await;
 }
 

@@ -3,6 +3,18 @@
 /// The name and description of each metric, sorted by name. The unit is the suffix of the name.
 const DESCRIPTIONS: &[(&str, &str)] = &[
     (
+        "ringtail_acme_certificate_expires_seconds",
+        "Unix time at which this node's certificate for its domain expires, or 0 if it has none.",
+    ),
+    (
+        "ringtail_acme_consecutive_failures",
+        "The ring's failed certificate orders since the last successful one.",
+    ),
+    (
+        "ringtail_acme_orders_total",
+        "Certificate orders of this node, by outcome.",
+    ),
+    (
         "ringtail_aggregate_entries_total",
         "Log entries applied to sites.",
     ),

@@ -2,11 +2,12 @@
 
 use std::{num::NonZeroU64, time::Duration};
 
-use opentelemetry::{KeyValue, trace::TracerProvider as _};
+use opentelemetry::{Key, KeyValue, Value, trace::TracerProvider as _};
 use opentelemetry_otlp::{WithExportConfig as _, WithTonicConfig as _};
 use opentelemetry_sdk::{
     Resource,
     error::OTelSdkResult,
+    resource::{EnvResourceDetector, ResourceDetector as _},
     trace::{Sampler, SdkTracerProvider, SpanData, SpanExporter},
 };
 use ringtail_proto::NodeId;
@@ -55,7 +56,7 @@ impl TraceExport {
             .map_err(ExitError::failure)?;
         drop(entered);
         let resource = Resource::builder()
-            .with_service_name("ringtail")
+            .with_service_name(service_name())
             .with_attribute(KeyValue::new("service.version", env!("CARGO_PKG_VERSION")));
         let provider = SdkTracerProvider::builder()
             // Requests are sampled before their spans are created.
@@ -91,6 +92,20 @@ impl Drop for TraceExport {
             tracing::warn!(%error, "cannot export the last spans");
         }
     }
+}
+
+/// Returns the name from `OTEL_SERVICE_NAME` or `OTEL_RESOURCE_ATTRIBUTES`. The SDK's own default is `unknown_service`.
+fn service_name() -> Value {
+    let name = std::env::var("OTEL_SERVICE_NAME")
+        .ok()
+        .filter(|name| !name.is_empty());
+    name.map(Value::from)
+        .or_else(|| {
+            EnvResourceDetector::new()
+                .detect()
+                .get(&Key::new("service.name"))
+        })
+        .unwrap_or_else(|| Value::from("ringtail"))
 }
 
 /// Starts sampling requests if a collector is configured.

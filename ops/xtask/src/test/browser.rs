@@ -9,7 +9,7 @@ use super::{
 use crate::{
     prerequisites,
     run::command,
-    tools::{CHROMIUM, DNSMASQ, NODE, NPM, SKIPPED_MARKER},
+    tools::{CHROMIUM, DNSMASQ, NGINX, NODE, NPM, SKIPPED_MARKER},
     workspace::Workspace,
 };
 
@@ -19,7 +19,7 @@ const TESTS: &str = "tests/browser";
 /// Returns the description and the process of each test file.
 pub(super) fn cases(workspace: &Workspace) -> anyhow::Result<Vec<(Candidate, Case)>> {
     let folder = workspace.root.join(DASHBOARD);
-    let missing = prerequisites::require(&[NODE, NPM, CHROMIUM, DNSMASQ]).err();
+    let missing = prerequisites::require(&[NODE, NPM, CHROMIUM, DNSMASQ, NGINX]).err();
     let chromium = CHROMIUM.find();
     let mut cases = Vec::new();
     for entry in fs::read_dir(folder.join(TESTS))? {
@@ -33,6 +33,7 @@ pub(super) fn cases(workspace: &Workspace) -> anyhow::Result<Vec<(Candidate, Cas
         };
         process.envs(chromium.iter().map(|path| ("CHROMIUM", path)));
         process.envs(DNSMASQ.find().map(|path| ("DNSMASQ", path)));
+        process.envs(NGINX.find().map(|path| ("NGINX_BIN", path)));
         let candidate = Candidate {
             suite: Suite::Browser,
             name: format!("browser {file}"),

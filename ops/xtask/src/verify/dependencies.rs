@@ -38,7 +38,7 @@ impl Package {
 const LAYERS: [&str; 4] = ["proto", "storage", "cluster", "node"];
 
 /// The heavy dependencies and the directories that may use them.
-const OWNERS: [(&str, &[&str]); 18] = [
+const OWNERS: [(&str, &[&str]); 19] = [
     ("openraft", &["cluster/raft"]),
     ("openraft-rt-tokio", &["cluster/raft"]),
     ("actix", &["cluster/partition", "cluster/router"]),
@@ -60,6 +60,7 @@ const OWNERS: [(&str, &[&str]); 18] = [
     ),
     ("consistent_hash", &["cluster/ring"]),
     ("augurs", &["node/engine/forecast"]),
+    ("instant-acme", &["node/server"]),
     ("lettre", &["node/app/notify"]),
     ("openidconnect", &["node/app/accounts"]),
     ("hickory-resolver", &["node/app/accounts"]),

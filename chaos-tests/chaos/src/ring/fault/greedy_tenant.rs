@@ -1,113 +1,38 @@
-//! A tenant that tries to exhaust the resources that a node shares between sites.
+//! One account that tries to exhaust the resources that a node shares between tenants.
 
-use std::time::Duration;
+mod client;
+
+use std::{sync::Arc, time::Duration};
 
 use anyhow::{Context, ensure};
 use async_trait::async_trait;
-use reqwest::{Client, Method, RequestBuilder, Response};
-use serde_json::{Value, json};
+use reqwest::{Client, Method};
+use serde_json::json;
 use tokio::{
     task::JoinSet,
     time::{Instant, sleep},
 };
-use uuid::Uuid;
 
+use self::client::{Demand, SiteClient, add_account};
 use super::{RingFault, TestRing, pick};
-use ringtail_harness::client::USER_AGENT;
 
-/// More subscriptions than a node serves in total.
-const SUBSCRIPTIONS: usize = 40;
-/// Each key may hold eight subscriptions.
-const KEYS: usize = 5;
-const REALTIME_STREAMS: usize = 200;
-const BATCH_EVENTS: usize = 100;
-/// The tenant's quota. The default rate is more than a development build can count.
-const EVENTS_PER_SECOND: usize = 200;
+const SITES: usize = 1_000;
 /// The number of concurrent requests of each kind, and the pause after each request.
-const SENDERS: usize = 4;
-const PAUSE: Duration = Duration::from_millis(50);
-/// The time limit for a response's head, and for each further part of its body.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
+const SENDERS: usize = 2;
+const PAUSE: Duration = Duration::from_millis(500);
+/// The number of the neighbour's reports before and during the fault, and the pause after each.
+const SAMPLES: usize = 1_000;
+const SAMPLE_PAUSE: Duration = Duration::from_millis(10);
+const SLOWDOWN_MAX: u32 = 2;
 
-/// A site and one of its admin keys on one node.
-#[derive(Clone)]
-struct Tenant {
-    client: Client,
-    address: String,
-    domain: String,
-    key: String,
-}
-
-impl Tenant {
-    /// Adds a site with a new domain.
-    async fn add(ring: &TestRing, slot: u8) -> anyhow::Result<Self> {
-        let (node, domain) = (ring.node(slot)?, format!("{}.example", Uuid::new_v4()));
-        let site = json!({"domain": domain});
-        ring.admin_request_to(node, Method::POST, "/api/v1/sites", site)
-            .await?;
-        let operator = Self {
-            client: Client::builder()
-                .no_proxy()
-                .read_timeout(RESPONSE_TIMEOUT)
-                .build()?,
-            address: node.http.clone(),
-            domain,
-            key: ring.token().to_owned(),
-        };
-        operator.with_new_key().await
-    }
-
-    async fn with_new_key(&self) -> anyhow::Result<Self> {
-        let request = self.request(Method::POST, "keys");
-        let request = request.json(&json!({"site": self.domain, "scope": "admin"}));
-        let created: Value = request.send().await?.error_for_status()?.json().await?;
-        let key = created.get("secret").and_then(Value::as_str);
-        Ok(Self {
-            key: key.context("the key has no secret")?.to_owned(),
-            ..self.clone()
-        })
-    }
-
-    fn request(&self, method: Method, path: &str) -> RequestBuilder {
-        let url = format!("http://{}/api/v1/{path}", self.address);
-        self.client.request(method, url).bearer_auth(&self.key)
-    }
-
-    fn subscribe(&self) -> RequestBuilder {
-        self.request(Method::GET, &format!("subscribe?site={}", self.domain))
-    }
-
-    fn realtime(&self) -> RequestBuilder {
-        self.request(Method::GET, &format!("realtime?site={}", self.domain))
-    }
-
-    fn export(&self) -> RequestBuilder {
-        self.request(
-            Method::GET,
-            &format!("sites/{}/events?range=day", self.domain),
-        )
-    }
-
-    fn change(&self) -> RequestBuilder {
-        let request = self.request(Method::PATCH, &format!("sites/{}", self.domain));
-        request.json(&json!({"paused": false}))
-    }
-
-    fn send_events(&self) -> RequestBuilder {
-        let url = format!("https://{}/", self.domain);
-        let event =
-            json!({"name": "pageview", "url": url, "visitor": "a", "user_agent": USER_AGENT});
-        let batch = json!({"site": self.domain, "events": vec![event; BATCH_EVENTS]});
-        self.request(Method::POST, "events").json(&batch)
-    }
-}
-
-/// Holds streams open without reading them, and repeats exports, changes and batches of events. Meanwhile a neighbour
-/// must succeed with each of these requests on the same node.
+/// Fills its shares of streams, connections and sign-in links, and repeats every kind of request across its sites. Meanwhile
+/// another team must succeed with each kind on the same node, its reports must stay fast, and the node must keep its memory limit.
+#[derive(Default)]
 pub(super) struct GreedyTenant {
     number: u8,
-    neighbour: Option<Tenant>,
-    streams: Vec<Response>,
+    neighbour: Option<SiteClient>,
+    usual_p99: Duration,
+    held: Vec<Box<dyn Send + Sync>>,
     senders: JoinSet<()>,
 }
 
@@ -115,10 +40,27 @@ impl GreedyTenant {
     pub(super) fn new(number: u8) -> Self {
         Self {
             number,
-            neighbour: None,
-            streams: Vec::new(),
-            senders: JoinSet::new(),
+            ..Self::default()
         }
+    }
+
+    /// Takes one unit of a resource for each site, until the node refuses.
+    async fn fill_share(&mut self, sites: &[SiteClient], demand: Demand) -> anyhow::Result<()> {
+        for site in sites {
+            let unit = match demand {
+                Demand::Sql => site
+                    .connect()
+                    .await
+                    .map(|it| Box::new(it) as Box<dyn Send + Sync>),
+                _ => site.send(demand).await,
+            };
+            match unit {
+                Ok(unit) => self.held.push(unit),
+                Err(error) if format!("{error:#}").contains("which is its quota") => return Ok(()),
+                Err(error) => return Err(error),
+            }
+        }
+        anyhow::bail!("each of the account's sites got a share of its own for {demand:?}")
     }
 }
 
@@ -126,36 +68,53 @@ impl GreedyTenant {
 impl RingFault for GreedyTenant {
     async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let slot = pick(&ring.slots(), self.number)?;
-        self.neighbour = Some(Tenant::add(ring, slot).await?);
-        let greedy = Tenant::add(ring, slot).await?;
-        let path = format!("/api/v1/sites/{}/quota", greedy.domain);
-        let quota = json!({"events_per_second": EVENTS_PER_SECOND});
-        ring.admin(Method::PATCH, &path, quota).await?;
-        for _ in 0..KEYS {
-            let tenant = greedy.with_new_key().await?;
-            for _ in 0..SUBSCRIPTIONS / KEYS {
-                self.streams.push(tenant.subscribe().send().await?);
-            }
+        // The default rate of changes would make the setup take minutes.
+        let node = ring.node(slot)?;
+        ring.admin_request_to(
+            node,
+            Method::PATCH,
+            "/api/v1/quota",
+            json!({"sites": SITES, "changes_per_minute": 0}),
+        )
+        .await?;
+        let neighbour = add_account(ring, slot, 1)
+            .await?
+            .pop()
+            .context("the account has a site")?;
+        neighbour.send(Demand::Events).await?;
+        self.usual_p99 = report_p99(&neighbour).await?;
+        self.neighbour = Some(neighbour);
+        let sites: Arc<[SiteClient]> = add_account(ring, slot, SITES).await?.into();
+        // With a monthly limit, the node regularly counts the events of all the account's sites.
+
+        ring.admin_request_to(
+            node,
+            Method::PATCH,
+            "/api/v1/quota",
+            json!({"sites": null, "changes_per_minute": null, "events_per_month": 1_u64 << 40}),
+        )
+        .await?;
+        for site in sites.iter() {
+            site.send(Demand::Events).await?;
         }
-        let served = self
-            .streams
-            .iter()
-            .filter(|stream| stream.status().is_success());
-        let served = served.count();
-        ensure!(
-            (1..SUBSCRIPTIONS).contains(&served),
-            "{served} of {SUBSCRIPTIONS} subscriptions were served"
-        );
-        for _ in 0..REALTIME_STREAMS {
-            self.streams
-                .push(greedy.realtime().send().await?.error_for_status()?);
+        for demand in [
+            Demand::Subscription,
+            Demand::Realtime,
+            Demand::SignInLink,
+            Demand::Sql,
+        ] {
+            self.fill_share(&sites, demand).await?;
         }
-        for request in [Tenant::export, Tenant::change, Tenant::send_events].repeat(SENDERS) {
-            let greedy = greedy.clone();
+        // The last connections are left to the senders of statements.
+        self.held.truncate(self.held.len() - SENDERS);
+        let demands = Demand::ALL.repeat(SENDERS);
+        for (number, demand) in demands.iter().copied().enumerate() {
+            let (sites, first) = (Arc::clone(&sites), number * SITES / demands.len());
             self.senders.spawn(async move {
-                loop {
+                sleep(PAUSE.mul_f64(first as f64 / SITES as f64)).await;
+                for site in sites.iter().cycle().skip(first) {
                     // Rejections are expected.
-                    drop(request(&greedy).send().await);
+                    drop(site.send(demand).await);
                     sleep(PAUSE).await;
                 }
             });
@@ -163,36 +122,69 @@ impl RingFault for GreedyTenant {
         Ok(())
     }
 
-    async fn hold(&mut self, _ring: &mut TestRing, duration: Duration) -> anyhow::Result<()> {
+    #[allow(clippy::print_stderr)]
+    async fn hold(&mut self, ring: &mut TestRing, duration: Duration) -> anyhow::Result<()> {
         let neighbour = self
             .neighbour
             .as_ref()
             .context("the fault is not injected")?;
-        let started = Instant::now();
-        while started.elapsed() < duration {
-            sleep(duration / 4).await;
-            for request in [
-                Tenant::send_events,
-                Tenant::change,
-                Tenant::export,
-                Tenant::subscribe,
-                Tenant::realtime,
-            ] {
-                let response = request(neighbour).send().await?;
-                let (status, path) = (response.status(), response.url().path().to_owned());
-                ensure!(
-                    status.is_success(),
-                    "the neighbour's request for {path} failed with {status}: {}",
-                    response.text().await?
-                );
-            }
+        sleep(duration).await;
+        let (usual, p99) = (self.usual_p99, report_p99(neighbour).await?);
+        for demand in Demand::ALL {
+            neighbour
+                .send(demand)
+                .await
+                .with_context(|| format!("the neighbour's {demand:?}"))?;
         }
+        let (peak, limit) = memory_mib(ring, pick(&ring.slots(), self.number)?).await?;
+        let figures = format!(
+            "the neighbour's p99 went from {usual:.1?} to {p99:.1?}, and the node used {peak:.0} of {limit:.0} MiB"
+        );
+        ensure!(p99 <= usual * SLOWDOWN_MAX && peak <= limit, "{figures}");
+        eprintln!("{figures}");
         Ok(())
     }
 
     async fn heal(&mut self, _ring: &mut TestRing) -> anyhow::Result<()> {
         self.senders.shutdown().await;
-        self.streams.clear();
+        self.held.clear();
         Ok(())
     }
+}
+
+async fn report_p99(site: &SiteClient) -> anyhow::Result<Duration> {
+    let mut durations = Vec::new();
+    for _ in 0..SAMPLES {
+        let started = Instant::now();
+        site.send(Demand::Report).await?;
+        durations.push(started.elapsed());
+        sleep(SAMPLE_PAUSE).await;
+    }
+    Ok(*durations.select_nth_unstable(SAMPLES * 99 / 100).1)
+}
+
+/// Returns the peak resident memory of a node, and its limit.
+async fn memory_mib(ring: &TestRing, slot: u8) -> anyhow::Result<(f64, f64)> {
+    let node = ring.node(slot)?;
+    let metrics = Client::builder()
+        .no_proxy()
+        .build()?
+        .get(format!("http://{}/metrics", node.http));
+    let metrics = metrics.send().await?.text().await?;
+    let status = std::fs::read_to_string(format!("/proc/{}/status", node.pid()?))?;
+    let value = |text: &str, name: &'static str| {
+        text.lines()
+            .find_map(|line| {
+                line.strip_prefix(name)?
+                    .split_whitespace()
+                    .next()?
+                    .parse::<f64>()
+                    .ok()
+            })
+            .context(name)
+    };
+    Ok((
+        value(&status, "VmHWM:")? / 1024.0,
+        value(&metrics, "ringtail_memory_limit_bytes")? / 1024.0 / 1024.0,
+    ))
 }

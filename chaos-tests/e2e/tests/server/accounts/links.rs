@@ -29,7 +29,7 @@ fn start_and_read_link(data: tempfile::TempDir) -> (TestNode, Option<String>) {
     (TestNode::of(child, data, &line), token)
 }
 
-fn start_with_mail(sign_up: &str) -> (TestNode, SmtpServer) {
+pub(super) fn start_with_mail(sign_up: &str) -> (TestNode, SmtpServer) {
     let smtp = SmtpServer::start("starttls");
     (
         TestNode::in_process_with(
@@ -39,7 +39,7 @@ fn start_with_mail(sign_up: &str) -> (TestNode, SmtpServer) {
     )
 }
 
-async fn next_mail(smtp: &mut SmtpServer, to: &str) -> String {
+pub(super) async fn next_mail(smtp: &mut SmtpServer, to: &str) -> String {
     let mail = smtp.inbox.next().await;
     assert_eq!((&mail["to"], &mail["html"]), (&json!([to]), &Value::Null));
     mail["text"].as_str().unwrap().to_owned()
@@ -217,6 +217,7 @@ async fn a_reset_link_works_once_needs_the_second_factor_and_ends_all_sessions()
     let (node, mut smtp) = start_with_mail("invitation");
     let (old, browser) = (new_user(&node, EMAIL).await, Browser::new(&node));
     let factor = enable_totp(&old).await;
+    next_mail(&mut smtp, EMAIL).await;
     let mut tokens = Vec::new();
     for _ in 0..2 {
         let unknown = browser

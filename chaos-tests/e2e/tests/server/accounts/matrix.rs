@@ -40,11 +40,13 @@ fn needed_level(route: ApiRoute) -> Option<Level> {
     };
     let at_least = match route {
         Subscribe | Visits | AddFunnel | ExportEvents | FindEvent | ChangeSite | AddLink
-        | ListAlerts | StartReprocess | ImportLines | ImportEvents | UndoImport => Level::Editor,
+        | ChangeLinkScope | ListAlerts | StartReprocess | ImportLines | ImportEvents
+        | UndoImport => Level::Editor,
         ListKeys | AddKey | RevokeKey | AddSource | ChangeSource | Erase | DeleteSite
         | TransferSite | AddSiteInvitation | AddTeamInvitation | ChangeSiteMember
         | ChangeTeamMember | RemoveSiteMember | RemoveTeamMember | RemoveTeam => Level::Owner,
-        AddSiteMember | AddTeamMember | ChangeQuota | GetAuditLog | StartBackup => Level::Operator,
+        AddSiteMember | AddTeamMember | ChangeQuota | ChangeTeamQuota | GetAuditLog
+        | StartBackup => Level::Operator,
         _ if route.path().starts_with("/api/v1/users")
             || route.path().starts_with("/api/v1/ring") =>
         {

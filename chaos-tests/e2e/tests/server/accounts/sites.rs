@@ -169,3 +169,12 @@ async fn excluded_and_misdirected_events_are_explained_by_the_check() {
     ]);
     assert_eq!(ignored, expected);
 }
+
+#[tokio::test]
+async fn an_analysis_of_a_generation_that_does_not_exist_is_not_found() {
+    let node = TestNode::in_process();
+    let owner = new_user(&node, "jo@shop.test").await;
+    owner.add_site("shop.test").await;
+    let analysis = json!({"site_id": "shop.test", "date_range": "day", "generation": 1});
+    assert_eq!(owner.post("/api/v2/journeys", analysis).await.status, 404);
+}

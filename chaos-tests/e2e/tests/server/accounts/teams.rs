@@ -213,11 +213,8 @@ async fn a_site_is_transferred_only_by_an_owner_of_its_team() {
     client.post(ACCEPT, json!({"token": token})).await.ok();
     assert_eq!(client.get(SITE).await.ok()["team"]["name"], "Client");
     assert_eq!(
-        (
-            agency.get(SITE).await.ok()["role"].take(),
-            key.status().await
-        ),
-        (json!("editor"), 401)
+        (agency.get(SITE).await.status, key.status().await),
+        (404, 401)
     );
     agency
         .post(ACCEPT, json!({"token": way_back}))

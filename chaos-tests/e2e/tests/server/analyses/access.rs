@@ -4,7 +4,7 @@ use super::*;
 use crate::support::http_client;
 
 #[tokio::test]
-async fn guests_may_run_every_analysis_except_visits() {
+async fn guests_may_run_only_cohorts_unless_a_funnel_is_saved() {
     let node = shop(Host::InProcess).await;
     let link = cli(&node, &["link", "add", "board"]);
     let (_, link) = link.split_once("#token=").unwrap();
@@ -26,7 +26,7 @@ async fn guests_may_run_every_analysis_except_visits() {
     let key = key["secret"].as_str().unwrap();
     let client = http_client();
     for name in AnalysisKind::ALL.iter().map(|kind| kind.name()) {
-        let as_guest = if name == "visits" { 403 } else { 200 };
+        let as_guest = if name == "retention" { 200 } else { 403 };
         for (secret, fields, status) in [
             (link, json!({}), as_guest),
             ("public:shop.test", json!({}), as_guest),

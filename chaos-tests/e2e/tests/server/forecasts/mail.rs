@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{
     ALERTS, REPORTS, cli, delivery, has_sent,
-    receivers::SmtpServer,
+    receivers::{SmtpServer, start_token_server},
     shop::{HOSTILE_PAGE, SITE, Shop},
     wait_for_record,
 };
@@ -204,6 +204,39 @@ async fn untrusted_certificate_or_wrong_password_fails_delivery_with_a_reason() 
     assert_eq!(smtp.inbox.drain(), Vec::<Value>::new());
 }
 
+#[tokio::test]
+async fn xoauth2_replaces_a_rejected_token_and_reuses_an_accepted_one() {
+    let mut smtp = SmtpServer::start("starttls");
+    let (url, mut forms) = start_token_server(vec![
+        (401, json!({"error": "invalid_client"})),
+        (200, json!({"access_token": "revoked", "expires_in": 3599})),
+        (200, json!({"access_token": "valid", "expires_in": 3599})),
+    ])
+    .await;
+    let secret = smtp.folder.path().join("password");
+    let oauth = vec![
+        ("RINGTAIL_SMTP_PASSWORD_FILE", ""),
+        ("RINGTAIL_SMTP_OAUTH_TOKEN_URL", url.as_str()),
+        ("RINGTAIL_SMTP_OAUTH_CLIENT_ID", "app"),
+        (
+            "RINGTAIL_SMTP_OAUTH_CLIENT_SECRET_FILE",
+            secret.to_str().unwrap(),
+        ),
+    ];
+    let node = TestNode::in_process_with(&[smtp.environment(), oauth].concat());
+    Shop::recent(1, 60.0).import_into(&node).await;
+    for (name, attempts) in [("First", 3), ("Second", 1)] {
+        let alert = json!({"name": name, "on": "silence", "mail": ["owner@shop.test"]});
+        node.admin(Method::POST, ALERTS, alert).await;
+        let alert = wait_for_record(&node, &node.token(), ALERTS, name, has_sent).await;
+        assert_eq!(delivery(&alert)["attempts"], attempts);
+        assert_eq!(smtp.inbox.next().await["to"], json!(["owner@shop.test"]));
+    }
+    let form = "grant_type=client_credentials&client_id=app&client_secret=open+sesame\
+                &scope=https%3A%2F%2Foutlook.office365.com%2F.default";
+    assert_eq!(forms.drain(), vec![json!(form); 3]);
+}
+
 #[test]
 fn invalid_mail_settings_prevent_startup() {
     let smtp = SmtpServer::start("starttls");
@@ -215,6 +248,7 @@ fn invalid_mail_settings_prevent_startup() {
         ("RINGTAIL_SMTP_SECURITY", "none"),
         ("RINGTAIL_SMTP_PASSWORD_FILE", ""),
         ("RINGTAIL_SMTP_CA_FILE", password.to_str().unwrap()),
+        ("RINGTAIL_SMTP_OAUTH_CLIENT_ID", "app"),
         ("RINGTAIL_MAIL_FROM", ""),
         ("RINGTAIL_PUBLIC_URL", "stats.test"),
         ("RINGTAIL_WEBHOOK_NETWORKS", "[everywhere]"),

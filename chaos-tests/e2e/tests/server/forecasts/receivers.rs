@@ -85,8 +85,26 @@ impl WebhookServer {
     }
 }
 
-/// Reads one POST request. Returns `None` if the sender has disconnected.
-async fn read_post(stream: &mut TcpStream) -> Option<Value> {
+/// Starts an OAuth token endpoint that sends these statuses and bodies in order, and then stops. Returns its URL and the
+/// forms that it receives.
+pub(super) async fn start_token_server(responses: Vec<(u16, Value)>) -> (String, Inbox) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/token", listener.local_addr().unwrap());
+    let (forms, inbox) = unbounded_channel();
+    tokio::spawn(async move {
+        for (status, body) in responses {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            let (_, form) = read_request(&mut stream).await.unwrap();
+            drop(forms.send(Value::from(form)));
+            let response = format!("HTTP/1.1 {status} X\r\nconnection: close\r\n\r\n{body}");
+            stream.write_all(response.as_bytes()).await.unwrap();
+        }
+    });
+    (url, Inbox(inbox))
+}
+
+/// Reads the head and the body of one request. Returns `None` if the sender has disconnected.
+async fn read_request(stream: &mut TcpStream) -> Option<(String, String)> {
     let (mut reader, mut head) = (tokio::io::BufReader::new(stream), String::new());
     while !head.ends_with("\r\n\r\n") {
         reader
@@ -100,7 +118,12 @@ async fn read_post(stream: &mut TcpStream) -> Option<Value> {
         .find_map(|line| line.strip_prefix("content-length: "));
     let mut body = vec![0; length.unwrap().parse().unwrap()];
     reader.read_exact(&mut body).await.ok()?;
-    let raw = String::from_utf8(body).unwrap();
+    Some((head, String::from_utf8(body).unwrap()))
+}
+
+/// Reads one webhook.
+async fn read_post(stream: &mut TcpStream) -> Option<Value> {
+    let (head, raw) = read_request(stream).await?;
     let mut body: Value = serde_json::from_str(&raw).unwrap();
     body["path"] = head.split(' ').nth(1).into();
     if body["path"] == "/signed" {

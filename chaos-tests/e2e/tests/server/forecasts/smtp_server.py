@@ -4,9 +4,10 @@
     smtp_server.py VENV starttls|tls CERTIFICATE KEY
 
 Prints its port and then each email as a line of JSON. Exits when standard input closes. The mailbox `unknown` does not
-exist, and the first delivery to `later` fails with a temporary error.
+exist, and the first delivery to `later` fails with a temporary error. XOAUTH2 accepts the token `valid`.
 """
 import asyncio
+import base64
 import email.policy
 import json
 import logging
@@ -22,6 +23,11 @@ import environment
 
 class Mailboxes:
     has_deferred = False
+
+    async def auth_XOAUTH2(self, server, arguments):
+        from aiosmtpd.smtp import AuthResult
+
+        return AuthResult(success=base64.b64decode(arguments[1]) == b"user=stats\x01auth=Bearer valid\x01\x01", handled=False)
 
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith("unknown@"):

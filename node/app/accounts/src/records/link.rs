@@ -61,6 +61,22 @@ pub enum LinkPurpose {
         /// Whether the link was mailed, in which case using it confirms the address.
         is_mailed: bool,
     },
+    /// Gives an account the address to which the link was mailed.
+    EmailChange {
+        /// The id of the user.
+        user: u64,
+        /// The user's epoch when the link was created.
+        epoch: u64,
+        /// The new address.
+        email: EmailAddress,
+    },
+    /// Adds the identity of a single sign-on to an account. Its token is kept in the cookie of that sign-on.
+    Identity {
+        /// The id of the user.
+        user: u64,
+        /// The user's epoch when the link was created.
+        epoch: u64,
+    },
     /// Completes a single sign-on with the second factor.
     SecondFactor {
         /// The id of the user.
@@ -70,7 +86,7 @@ pub enum LinkPurpose {
     },
 }
 
-/// A link that creates an account or signs its user in.
+/// A link that creates or changes an account, or signs its user in.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct AccountLink {
     /// The purpose of the link.
@@ -89,6 +105,8 @@ impl ClusterRecord for AccountLink {
     fn key(&self) -> ClusterRecordKey {
         match &self.purpose {
             LinkPurpose::Setup => key("setup", None),
+            LinkPurpose::EmailChange { user, .. } => key(&format!("address {user}"), Some(*user)),
+            LinkPurpose::Identity { user, .. } => key(&format!("identity {user}"), Some(*user)),
             LinkPurpose::SignUp(email) => key(&format!("sign-up {email}"), None),
             // An anonymous request for a mailed link must not replace the operator's link.
             LinkPurpose::Reset {

@@ -1,83 +1,13 @@
-//! Teams, the sites that they own, and the roles of users.
+//! The roles of users, and the keys that they have created.
 
 use std::fmt;
 
 use ringtail_api_model::MemberRole;
-use ringtail_metadata::{ClusterRecord, ClusterRecordKey, KeyId, MetadataError, check_name};
+use ringtail_metadata::{ClusterRecord, ClusterRecordKey, KeyId, MetadataError};
 use ringtail_proto::{Feature, SiteId};
 use serde::{Deserialize, Serialize};
 
 use super::key;
-use crate::secrets::random_bytes;
-
-/// A group of users that owns sites.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Team {
-    /// The display name. Several teams may have the same one.
-    pub name: String,
-    /// Makes the name of the record unique.
-    suffix: String,
-}
-
-impl Team {
-    /// Creates a team.
-    #[must_use]
-    pub fn new(name: &str) -> Self {
-        Self {
-            name: name.trim().to_owned(),
-            suffix: hex::encode(random_bytes::<8>()),
-        }
-    }
-}
-
-impl ClusterRecord for Team {
-    const KIND: &'static str = "team";
-    const COUNT_MAX: u32 = 5_000_000;
-    const FEATURE: Feature = Feature::Accounts;
-
-    fn key(&self) -> ClusterRecordKey {
-        key(
-            &format!("{} #{}", self.name.to_lowercase(), self.suffix),
-            None,
-        )
-    }
-
-    fn validate(&self) -> Result<(), MetadataError> {
-        check_name("team name", &self.name)
-    }
-}
-
-/// The ownership of a site. The team is part of the name and not the parent, so that one update transfers the site.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct TeamSite {
-    /// The id of the team.
-    pub team: u64,
-    /// The site.
-    pub site: SiteId,
-}
-
-impl ClusterRecord for TeamSite {
-    const KIND: &'static str = "ownership";
-    /// The limit on sites bounds the number of these records.
-    const COUNT_MAX: u32 = u32::MAX;
-    const FEATURE: Feature = Feature::Accounts;
-
-    fn key(&self) -> ClusterRecordKey {
-        let name = format!(
-            "{}site {}",
-            MemberTarget::Team(self.team).prefix(),
-            self.site
-        );
-        ClusterRecordKey {
-            site: Some(self.site),
-            ..key(&name, None)
-        }
-    }
-
-    fn validate(&self) -> Result<(), MetadataError> {
-        Ok(())
-    }
-}
 
 /// The scope of a role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

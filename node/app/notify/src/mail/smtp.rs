@@ -6,7 +6,6 @@ use lettre::{
     Message,
     transport::smtp::{
         Error,
-        authentication::{Credentials, DEFAULT_MECHANISMS},
         client::{AsyncSmtpConnection, TlsParameters},
         commands::{Data, Mail, Rcpt},
         extension::{ClientId, Extension, MailBodyParameter, MailParameter},
@@ -14,7 +13,7 @@ use lettre::{
 };
 use tokio::time::timeout;
 
-use super::SmtpSecurity;
+use super::{SmtpSecurity, login::SmtpLogin};
 use crate::delivery_error::{DeliveryError, within};
 
 /// The time limit for connecting and logging in, and again for the envelope.
@@ -34,7 +33,7 @@ pub(super) struct SmtpClient {
     pub(super) port: u16,
     pub(super) security: SmtpSecurity,
     pub(super) tls: Option<TlsParameters>,
-    pub(super) credentials: Option<Credentials>,
+    pub(super) login: Option<SmtpLogin>,
     /// The name in the `EHLO` command.
     pub(super) hello: ClientId,
 }
@@ -43,9 +42,14 @@ impl SmtpClient {
     /// Sends a message over a new connection.
     pub(super) async fn send(&self, message: &Message) -> Result<(), DeliveryError> {
         // Even a rejected login or certificate is temporary, because the operator can correct it.
-        let mut connection = within(SETUP_MAX, self.connect())
-            .await?
-            .map_err(DeliveryError::temporary)?;
+        let set_up = async {
+            let mut connection = self.connect().await.map_err(DeliveryError::temporary)?;
+            if let Some(login) = &self.login {
+                login.authenticate(&mut connection).await?;
+            }
+            Ok::<_, DeliveryError>(connection)
+        };
+        let mut connection = within(SETUP_MAX, set_up).await??;
         let outcome = transfer(&mut connection, message).await;
         // The response to `QUIT` does not affect the outcome.
         let _ = timeout(QUIT_MAX, connection.abort()).await;
@@ -65,9 +69,6 @@ impl SmtpClient {
         .await?;
         if let Some(tls) = tls_for(SmtpSecurity::StartTls) {
             connection.starttls(tls, &self.hello).await?;
-        }
-        if let Some(credentials) = &self.credentials {
-            connection.auth(DEFAULT_MECHANISMS, credentials).await?;
         }
         Ok(connection)
     }
@@ -149,7 +150,7 @@ mod tests {
             port: listener.local_addr().unwrap().port(),
             security: SmtpSecurity::None,
             tls: None,
-            credentials: None,
+            login: None,
             hello: ClientId::Domain("stats.example".to_owned()),
         };
         let server = tokio::spawn(async move {

@@ -10,8 +10,8 @@ use ringtail_proto::ErrorKind;
 
 use super::{
     AccountService, RequestOrigin, TargetName, actor_of, anonymous_actor, conflict,
+    emails::AccountEmail,
     links::{invalid_link, link_url, sign_up_closed},
-    mail::AccountEmail,
     not_found, parse_email,
 };
 use crate::{access::ApiCaller, error::ApiError, wire::api_time};
@@ -90,7 +90,7 @@ impl AccountService {
             });
         };
         let email = AccountEmail::Invitation(token, self.offer(&invitation.record));
-        if let Err(error) = self.send_email(to, new.language, &email).await {
+        if let Err(error) = self.send_email(to, new.language, email).await {
             self.remove::<Invitation>(invitation.id, &caller.actor())
                 .await?;
             return Err(error);
@@ -121,10 +121,12 @@ impl AccountService {
 
     pub(super) fn inspect_invitation(&self, token: &str) -> Result<AccountLinkDocument, ApiError> {
         let invitation = self.invitation(token)?.record;
-        let has_account = invitation
-            .email
-            .as_ref()
-            .is_some_and(|email| self.directory().user_by_email(email).is_some());
+        let has_account = invitation.email.as_ref().is_some_and(|email| {
+            // An unconfirmed account is usually the recipient's own, and a password link opens it unless it has a second factor.
+            self.directory()
+                .user_by_email(email)
+                .is_some_and(|it| it.record.is_email_confirmed || it.record.second_factor.is_none())
+        });
         Ok(AccountLinkDocument {
             kind: AccountLinkKind::Invitation,
             email: invitation.email.as_ref().map(ToString::to_string),
@@ -145,7 +147,14 @@ impl AccountService {
             .admin
             .access
             .current_session(caller.require_account()?)?;
-        let invitation = self.invitation(token)?;
+        self.accept_as(&user, &self.invitation(token)?).await
+    }
+
+    pub(super) async fn accept_as(
+        &self,
+        user: &Stored<User>,
+        invitation: &Stored<Invitation>,
+    ) -> Result<AccountLinkResult, ApiError> {
         if invitation
             .record
             .email
@@ -159,7 +168,7 @@ impl AccountService {
             return Err(error.with_code(ErrorCode::WrongRecipient));
         }
         if invitation.record.is_transfer {
-            self.check_room_for_site(self.default_team(user.id, &caller.actor()).await?)?
+            self.check_room_for_site(self.default_team(user.id, &actor_of(user)).await?, None)?
         } else {
             self.check_room_for_member(invitation.record.target, Some(user.id))?
         }
@@ -171,10 +180,10 @@ impl AccountService {
             };
             self.admin
                 .metadata
-                .update_cluster_record(user.id, confirm, &caller.actor(), "confirmed the address")
+                .update_cluster_record(user.id, confirm, &actor_of(user), "confirmed the address")
                 .await?;
         }
-        self.grant(&invitation.record, &user).await
+        self.grant(&invitation.record, user).await
     }
 
     /// Creates an account and accepts an invitation with it. Returns the cookie of a new session.
@@ -188,6 +197,7 @@ impl AccountService {
             record: invitation,
             ..
         } = self.invitation(&input.token)?;
+        self.check_passwords_allowed()?;
         if !self.may_create_account(&invitation) {
             return Err(sign_up_closed());
         }
@@ -195,8 +205,9 @@ impl AccountService {
             || parse_email(input.email.as_deref().unwrap_or_default()),
             Ok,
         )?;
-        let mut user = self.prepare_user(email, input).await?;
-        user.is_email_confirmed = invitation.email.is_some();
+        let user = self
+            .prepare_user(email, invitation.email.is_some(), input)
+            .await?;
         let _turn = self.begin_change().await?;
         self.invitation(&input.token)?;
         self.check_room_for_member(invitation.target, None)?;
@@ -210,7 +221,7 @@ impl AccountService {
 
     /// With open sign-up, anyone can make a copied link. It must not let them register, or probe for, other people's
     /// addresses.
-    fn may_create_account(&self, invitation: &Invitation) -> bool {
+    pub(super) fn may_create_account(&self, invitation: &Invitation) -> bool {
         match self.options.sign_up {
             SignUpMode::Closed => false,
             SignUpMode::Invitation => true,
@@ -231,14 +242,7 @@ impl AccountService {
             .map(|it| it.record.role);
         match target {
             MemberTarget::Site(site) if invitation.is_transfer => {
-                // An owner of the site alone could still delete it, and the sender could have become one.
-                for member in self.directory().members(target) {
-                    if member.record.role == MemberRole::Owner && member.record.user != user.id {
-                        self.set_role(target, member.record.user, MemberRole::Editor, &actor)
-                            .await?;
-                    }
-                }
-                self.set_team(site, self.default_team(user.id, &actor).await?, &actor)
+                self.move_site(site, self.default_team(user.id, &actor).await?, &[], &actor)
                     .await?;
             }
             _ if role >= Some(invitation.role) => {}
@@ -252,10 +256,19 @@ impl AccountService {
         })
     }
 
-    fn invitation(&self, token: &str) -> Result<Stored<Invitation>, ApiError> {
-        self.directory()
+    pub(super) fn invitation(&self, token: &str) -> Result<Stored<Invitation>, ApiError> {
+        let invitation = self
+            .directory()
             .invitation(token, self.now())
-            .ok_or_else(invalid_link)
+            .ok_or_else(invalid_link)?;
+        // An earlier invitation must not take a site out of a team that has been suspended since.
+        if let MemberTarget::Site(site) = invitation.record.target
+            && invitation.record.is_transfer
+            && let Some(team) = self.admin.metadata_view.team_of(site)
+        {
+            self.check_not_suspended(team)?;
+        }
+        Ok(invitation)
     }
 
     fn offer(&self, invitation: &Invitation) -> InvitationOffer {

@@ -1,4 +1,4 @@
-//! Creates and uses the links that work once: for the first operator, for signing up and for setting a password.
+//! Creates and uses the links that work once: for the first operator, for signing up, for setting a password and for confirming an address.
 
 use ringtail_accounts::{AccountLink, EmailAddress, LinkPurpose, LinkToken, MemberTarget, User};
 use ringtail_api_model::{
@@ -9,7 +9,9 @@ use ringtail_metadata::{ClusterRecord, Stored};
 use ringtail_proto::{ErrorKind, Feature, UnixMillis};
 
 use super::{
-    AccountService, RequestOrigin, actor_of, anonymous_actor, mail::AccountEmail, parse_email,
+    AccountService, RequestOrigin, actor_of, anonymous_actor,
+    emails::{AccountEmail, CredentialChange},
+    parse_email,
     users::email_taken,
 };
 use crate::error::ApiError;
@@ -38,11 +40,12 @@ impl AccountService {
         request: &EmailLinkRequest,
         origin: &RequestOrigin,
     ) -> Result<(), ApiError> {
+        self.check_passwords_allowed()?;
         if self.options.sign_up != SignUpMode::Open {
             return Err(sign_up_closed());
         }
         self.mail_in_background(request, origin, async |service, email| {
-            Ok(Some(match service.directory().user_by_email(&email) {
+            Ok(Some(match service.directory().confirmed_user(&email) {
                 Some(_) => AccountEmail::AlreadyRegistered,
                 None => AccountEmail::SignUp(
                     service
@@ -59,6 +62,7 @@ impl AccountService {
         request: &EmailLinkRequest,
         origin: &RequestOrigin,
     ) -> Result<(), ApiError> {
+        self.check_passwords_allowed()?;
         self.mail_in_background(request, origin, async |service, email| {
             let Some(user) = service
                 .directory()
@@ -67,6 +71,10 @@ impl AccountService {
             else {
                 return Ok(None);
             };
+            // Otherwise access to the mailbox would be a way around the provider.
+            if user.record.password_hash.is_none() && service.has_sso(user.id) {
+                return Ok(Some(AccountEmail::UseSso));
+            }
             let purpose = LinkPurpose::Reset {
                 user: user.id,
                 epoch: user.record.epoch,
@@ -78,7 +86,10 @@ impl AccountService {
         })
     }
 
-    async fn create_mailed_link(&self, purpose: LinkPurpose) -> Result<String, ApiError> {
+    pub(super) async fn create_mailed_link(
+        &self,
+        purpose: LinkPurpose,
+    ) -> Result<String, ApiError> {
         self.create_link(purpose, self.after_minutes(MAILED_LINK_MINUTES))
             .await
     }
@@ -101,6 +112,15 @@ impl AccountService {
     /// Describes a link or an invitation without using it.
     pub async fn inspect_link(&self, token: &str) -> Result<AccountLinkDocument, ApiError> {
         self.catch_up().await?;
+        if let Some(recipient) = self.directory().pending_recipient(token, self.now()) {
+            return Ok(AccountLinkDocument {
+                kind: AccountLinkKind::Recipient,
+                email: Some(recipient.record.email.to_string()),
+                creates_account: false,
+                needs_totp: false,
+                offer: None,
+            });
+        }
         let Some(link) = self.directory().link(token, self.now()) else {
             return self.inspect_invitation(token);
         };
@@ -110,13 +130,16 @@ impl AccountService {
             LinkPurpose::SignUp(email) => (AccountLinkKind::SignUp, Some(email)),
             LinkPurpose::Reset { .. } => (AccountLinkKind::Reset, None),
             LinkPurpose::SecondFactor { .. } => (AccountLinkKind::SecondFactor, None),
+            LinkPurpose::EmailChange { email, .. } => (AccountLinkKind::EmailChange, Some(email)),
+            LinkPurpose::Identity { .. } => return Err(invalid_link()),
         };
         Ok(AccountLinkDocument {
             kind,
             creates_account: user.is_none(),
-            needs_totp: user
-                .as_ref()
-                .is_some_and(|user| user.second_factor.is_some()),
+            needs_totp: kind != AccountLinkKind::EmailChange
+                && user
+                    .as_ref()
+                    .is_some_and(|user| user.second_factor.is_some()),
             email: email
                 .or(user.map(|user| user.email))
                 .map(|email| email.to_string()),
@@ -124,20 +147,27 @@ impl AccountService {
         })
     }
 
-    /// Uses a link or an invitation, and returns the cookie of a new session. Invalid input leaves the link usable.
+    /// Uses a link or an invitation, and returns the cookie of a new session if it signs in. Invalid input leaves the link usable.
     pub async fn use_link(
         &self,
         input: &AccountLinkUse,
         origin: &RequestOrigin,
-    ) -> Result<(AccountLinkResult, String), ApiError> {
+    ) -> Result<(AccountLinkResult, Option<String>), ApiError> {
         let attempt = self.throttles.by_address(origin.address)?;
         self.catch_up().await?;
+        if let Some(recipient) = self.directory().pending_recipient(&input.token, self.now()) {
+            self.confirm_recipient(recipient.id).await?;
+            return Ok(Default::default());
+        }
         let result = match self.directory().link(&input.token, self.now()) {
             Some(link) => self
                 .use_account_link(link, input, origin)
                 .await
                 .map(|cookie| (AccountLinkResult::default(), cookie)),
-            None => self.join_with_new_account(input, origin).await,
+            None => self
+                .join_with_new_account(input, origin)
+                .await
+                .map(|(result, cookie)| (result, Some(cookie))),
         };
         result.inspect_err(|_| attempt.keep())
     }
@@ -147,8 +177,12 @@ impl AccountService {
         link: Stored<AccountLink>,
         input: &AccountLinkUse,
         origin: &RequestOrigin,
-    ) -> Result<String, ApiError> {
-        match (self.check_link(&link.record)?, link.record.purpose) {
+    ) -> Result<Option<String>, ApiError> {
+        let cookie = match (self.check_link(&link.record)?, link.record.purpose) {
+            (Some(user), LinkPurpose::EmailChange { email, .. }) => {
+                self.change_email(&user, &email).await?;
+                return Ok(None);
+            }
             (Some(user), LinkPurpose::Reset { is_mailed, .. }) => {
                 let hash = self
                     .hash_password(&user.record, input.password.as_deref().unwrap_or_default())
@@ -156,6 +190,10 @@ impl AccountService {
                 self.check_second_factor(&user, input.totp.as_deref())
                     .await?;
                 self.consume::<AccountLink>(link.id).await?;
+                // Someone else may have created the account under this address.
+                if is_mailed && !user.record.is_email_confirmed {
+                    self.unlink_sso(user.id, &actor_of(&user)).await?;
+                }
                 let change = |user: &mut User| {
                     user.password_hash = Some(hash.clone());
                     user.is_email_confirmed |= is_mailed;
@@ -164,11 +202,12 @@ impl AccountService {
                     &user,
                     change,
                     &actor_of(&user),
-                    "used a password link",
+                    (CredentialChange::Password, "used a password link"),
                     origin,
                 )
                 .await
             }
+            (_, LinkPurpose::Identity { .. }) => Err(invalid_link()),
             (Some(user), _) => {
                 self.check_second_factor(&user, input.totp.as_deref())
                     .await?;
@@ -181,7 +220,7 @@ impl AccountService {
                     LinkPurpose::SignUp(email) => email,
                     _ => parse_email(input.email.as_deref().unwrap_or_default())?,
                 };
-                let user = self.prepare_user(email, input).await?;
+                let user = self.prepare_user(email, true, input).await?;
                 self.consume::<AccountLink>(link.id).await?;
                 let user = self.create_user(user, &anonymous_actor()).await?;
                 if is_setup {
@@ -195,18 +234,33 @@ impl AccountService {
                 }
                 self.start_session(&user, origin).await
             }
-        }
+        };
+        cookie.map(Some)
     }
 
     /// Fails if a later change has invalidated the link. Returns the link's user, unless it creates an account.
-    fn check_link(&self, link: &AccountLink) -> Result<Option<Stored<User>>, ApiError> {
+    pub(super) fn check_link(&self, link: &AccountLink) -> Result<Option<Stored<User>>, ApiError> {
+        if matches!(
+            link.purpose,
+            LinkPurpose::SignUp(_) | LinkPurpose::Reset { .. }
+        ) {
+            self.check_passwords_allowed()?;
+        }
         let is_valid = match &link.purpose {
             LinkPurpose::Setup => !self.has_operator(),
             LinkPurpose::SignUp(email) => {
                 self.options.sign_up == SignUpMode::Open
-                    && self.directory().user_by_email(email).is_none()
+                    && self.directory().confirmed_user(email).is_none()
             }
-            LinkPurpose::Reset { user, epoch, .. } | LinkPurpose::SecondFactor { user, epoch } => {
+            LinkPurpose::EmailChange { email, .. }
+                if self.directory().confirmed_user(email).is_some() =>
+            {
+                return Err(email_taken());
+            }
+            LinkPurpose::Reset { user, epoch, .. }
+            | LinkPurpose::SecondFactor { user, epoch }
+            | LinkPurpose::EmailChange { user, epoch, .. }
+            | LinkPurpose::Identity { user, epoch } => {
                 let user = self.directory().get::<User>(*user);
                 let user =
                     user.filter(|user| user.record.epoch == *epoch && !user.record.is_disabled);
@@ -220,6 +274,7 @@ impl AccountService {
     pub(super) async fn prepare_user(
         &self,
         email: EmailAddress,
+        is_confirmed: bool,
         input: &AccountLinkUse,
     ) -> Result<User, ApiError> {
         let mut user = User::new(
@@ -227,14 +282,15 @@ impl AccountService {
             input.name.as_deref().unwrap_or_default(),
             input.language,
         );
+        user.is_email_confirmed = is_confirmed;
         user.validate()?;
         user.password_hash = Some(
             self.hash_password(&user, input.password.as_deref().unwrap_or_default())
                 .await?,
         );
         match self.directory().user_by_email(&user.email) {
-            Some(_) => Err(email_taken()),
-            None => Ok(user),
+            Some(other) if other.record.is_email_confirmed || !is_confirmed => Err(email_taken()),
+            _ => Ok(user),
         }
     }
 

@@ -1,37 +1,61 @@
-//! The emails about accounts. They are plain text, and their subjects contain no user's text.
+//! Sends the emails about accounts, and retries them after temporary failures.
+//!
+//! A waiting email is only in this node's memory, because the secret of its link must not be stored.
 
 use std::{sync::Arc, time::Duration};
 
-use ringtail_accounts::EmailAddress;
-use ringtail_api_model::{EmailLinkRequest, ErrorCode, InvitationOffer, MemberRole, UserLanguage};
+use ringtail_accounts::{EmailAddress, User, random_hex};
+use ringtail_api_model::{EmailLinkRequest, ErrorCode, UserLanguage};
 use ringtail_proto::ErrorKind;
-use tokio::time::timeout;
+use ringtail_runtime::Backoff;
+use tokio::{
+    sync::{OwnedSemaphorePermit, Semaphore},
+    task::JoinHandle,
+    time::{sleep, timeout},
+};
 
 use super::{
     AccountService, RequestOrigin, conflict,
-    invitations::INVITATION_DAYS,
-    links::{MAILED_LINK_MINUTES, link_url},
+    emails::{AccountEmail, CredentialChange},
     parse_email,
 };
 use crate::error::ApiError;
 
-/// The number of requested emails that a node sends at a time.
-pub(super) const CONCURRENT_MAX: usize = 64;
-const SEND_TIMEOUT: Duration = Duration::from_secs(25);
+const QUEUED_MAX: usize = 10_000;
+const CONNECTIONS_MAX: usize = 64;
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_mins(4));
+/// The last attempt is about 24 minutes after the first. That outlasts greylisting, and a link is then still valid.
+const ATTEMPTS_MAX: u32 = 13;
+/// How long the sender of an invitation waits to hear of a rejected address.
+const REJECTION_WAIT: Duration = Duration::from_secs(5);
 
 /// Sends emails through the operator's SMTP server.
 #[async_trait::async_trait]
 pub trait AccountMailer: Send + Sync {
-    /// Sends one plain-text email, or returns the reason why it was not accepted.
-    async fn send(&self, to: &str, subject: &str, text: String) -> Result<(), String>;
+    /// Makes one attempt to send a plain-text email. `id` is the same in all its attempts.
+    async fn send(&self, id: &str, to: &str, subject: &str, text: String) -> Result<(), MailError>;
 }
 
-/// An email, with the token of its link.
-pub(super) enum AccountEmail {
-    SignUp(String),
-    AlreadyRegistered,
-    Reset(String),
-    Invitation(String, InvitationOffer),
+/// The failure of an attempt to send an email.
+pub struct MailError {
+    /// The reason, for the log.
+    pub reason: String,
+    /// True if another attempt would fail in the same way.
+    pub is_permanent: bool,
+}
+
+pub(super) struct MailQueue {
+    places: Arc<Semaphore>,
+    connections: Semaphore,
+}
+
+impl Default for MailQueue {
+    fn default() -> Self {
+        Self {
+            places: Arc::new(Semaphore::new(QUEUED_MAX)),
+            connections: Semaphore::new(CONNECTIONS_MAX),
+        }
+    }
 }
 
 impl AccountService {
@@ -51,46 +75,112 @@ impl AccountService {
             (parse_email(&request.email)?, request.language, self.clone());
         self.throttles
             .anonymous_email(to.as_str(), origin.address)?;
-        let permit = Arc::clone(&self.mail_permits).try_acquire_owned();
-        let permit = permit.map_err(|_| {
-            ApiError::new(
-                ErrorKind::Overloaded,
-                "too many emails are being sent; try again later",
-            )
-        })?;
+        let place = self.place_in_queue()?;
         tokio::spawn(async move {
             let send = async {
                 service.catch_up().await?;
                 match compose(service.clone(), to.clone()).await? {
-                    Some(email) => service.send_email(&to, language, &email).await,
+                    Some(email) => service.deliver(&to, language, &email).await,
                     None => Ok(()),
                 }
             };
             if let Err(error) = send.await {
                 tracing::warn!(%error, "a requested account email was not sent");
             }
-            drop(permit);
+            drop(place);
         });
         Ok(())
     }
 
+    /// Queues an email. Fails if the server rejects it for good within a few seconds.
     pub(super) async fn send_email(
+        &self,
+        to: &EmailAddress,
+        language: UserLanguage,
+        email: AccountEmail,
+    ) -> Result<(), ApiError> {
+        match timeout(REJECTION_WAIT, self.queue_email(to, language, email)?).await {
+            Ok(sent) => sent.map_err(ApiError::internal)?,
+            Err(_elapsed) => Ok(()),
+        }
+    }
+
+    /// Tells a user of a change, if the node sends emails and the address is confirmed.
+    pub(super) fn announce(&self, user: &User, change: CredentialChange) {
+        if self.options.mail.is_none() || !user.is_email_confirmed {
+            return;
+        }
+        let queued = self
+            .throttles
+            .announcement(user.email.as_str())
+            .and_then(|()| {
+                self.queue_email(&user.email, user.language, AccountEmail::Changed(change))
+            });
+        if let Err(error) = queued {
+            tracing::warn!(%error, "a user was not told of a changed credential");
+        }
+    }
+
+    /// Sends an email in the background. Dropping the handle does not cancel it.
+    pub(super) fn queue_email(
+        &self,
+        to: &EmailAddress,
+        language: UserLanguage,
+        email: AccountEmail,
+    ) -> Result<JoinHandle<Result<(), ApiError>>, ApiError> {
+        let (place, service, to) = (self.place_in_queue()?, self.clone(), to.clone());
+        Ok(tokio::spawn(async move {
+            let _place = place;
+            service.deliver(&to, language, &email).await
+        }))
+    }
+
+    fn place_in_queue(&self) -> Result<OwnedSemaphorePermit, ApiError> {
+        Arc::clone(&self.mail_queue.places)
+            .try_acquire_owned()
+            .map_err(|_| {
+                ApiError::new(
+                    ErrorKind::Overloaded,
+                    "too many emails are being sent; try again later",
+                )
+            })
+    }
+
+    async fn deliver(
         &self,
         to: &EmailAddress,
         language: UserLanguage,
         email: &AccountEmail,
     ) -> Result<(), ApiError> {
         let (mailer, base_url) = self.mailer()?;
-        let (subject, text) = email.render(language, base_url);
-        let sent = timeout(SEND_TIMEOUT, mailer.send(to.as_str(), subject, text)).await;
-        sent.unwrap_or_else(|elapsed| Err(elapsed.to_string()))
-            .map_err(|reason| {
-                tracing::warn!(reason, "the SMTP server did not accept an account email");
-                ApiError::new(
-                    ErrorKind::Unavailable,
-                    "the email could not be sent; check the address or try again later",
-                )
-            })
+        let ((subject, text), mut id) = (email.render(language, base_url), random_hex());
+        id.truncate(32);
+        for attempt in 1..=ATTEMPTS_MAX {
+            let connection = self.mail_queue.connections.acquire().await;
+            let Err(MailError {
+                reason,
+                is_permanent,
+            }) = mailer.send(&id, to.as_str(), subject, text.clone()).await
+            else {
+                return Ok(());
+            };
+            drop(connection);
+            let will_retry = !is_permanent && attempt < ATTEMPTS_MAX;
+            tracing::warn!(
+                reason,
+                attempt,
+                will_retry,
+                "the SMTP server did not accept an account email"
+            );
+            if !will_retry {
+                break;
+            }
+            sleep(BACKOFF.after(attempt)).await;
+        }
+        Err(ApiError::new(
+            ErrorKind::Unavailable,
+            "the email could not be sent; check the address or try again later",
+        ))
     }
 
     pub(super) fn mailer(&self) -> Result<&(Arc<dyn AccountMailer>, String), ApiError> {
@@ -101,93 +191,4 @@ impl AccountService {
             )
         })
     }
-}
-
-impl AccountEmail {
-    /// Returns the subject and the text.
-    fn render(&self, language: UserLanguage, base_url: &str) -> (&'static str, String) {
-        let url = match self {
-            Self::SignUp(token) | Self::Reset(token) | Self::Invitation(token, _) => {
-                link_url(base_url, token)
-            }
-            Self::AlreadyRegistered => format!("{base_url}/-/forgot-password"),
-        };
-        let (subject, opening, closing) = match language {
-            UserLanguage::En => self.english(),
-            UserLanguage::De => self.german(),
-        };
-        (subject, format!("{opening}\n\n{url}\n\n{closing}\n"))
-    }
-
-    fn english(&self) -> (&'static str, String, String) {
-        let unrequested = "If you did not ask for this email, you can ignore it.";
-        let closing =
-            format!("The link works once, within {MAILED_LINK_MINUTES} minutes. {unrequested}");
-        match self {
-            Self::SignUp(_) => ("Confirm your email address", "Open this link to create your Ringtail account:".to_owned(), closing),
-            Self::Reset(_) => ("Choose a new password", "Open this link to choose a new password for Ringtail:".to_owned(), closing),
-            Self::AlreadyRegistered => (
-                "You already have an account",
-                "This address already has a Ringtail account. If you have forgotten your password, you can reset it here:".to_owned(),
-                unrequested.to_owned(),
-            ),
-            Self::Invitation(_, offer) => {
-                let sender = offer.invited_by.as_deref().unwrap_or("The administrator");
-                let (name, role) = (target_name(offer), offer.role.name());
-                let opening = match offer.team {
-                    _ if offer.transfer => format!("{sender} wants to transfer the site {name} to you."),
-                    Some(_) => format!("{sender} has invited you to the team \"{name}\" with the role {role}."),
-                    None => format!("{sender} has invited you to the site {name} with the role {role}."),
-                };
-                let closing = format!("The link works once, within {INVITATION_DAYS} days.");
-                ("You are invited to Ringtail", format!("{opening} Open this link to accept:"), closing)
-            }
-        }
-    }
-
-    fn german(&self) -> (&'static str, String, String) {
-        let unrequested =
-            "Falls Sie diese E-Mail nicht angefordert haben, können Sie sie ignorieren.";
-        let closing = format!(
-            "Der Link ist {MAILED_LINK_MINUTES} Minuten gültig und funktioniert einmal. {unrequested}"
-        );
-        match self {
-            Self::SignUp(_) => ("Bestätigen Sie Ihre E-Mail-Adresse", "Öffnen Sie diesen Link, um Ihr Ringtail-Konto zu erstellen:".to_owned(), closing),
-            Self::Reset(_) => ("Wählen Sie ein neues Passwort", "Öffnen Sie diesen Link, um ein neues Passwort für Ringtail zu wählen:".to_owned(), closing),
-            Self::AlreadyRegistered => (
-                "Sie haben bereits ein Konto",
-                "Zu dieser Adresse gibt es bereits ein Ringtail-Konto. Hier können Sie Ihr Passwort zurücksetzen:".to_owned(),
-                unrequested.to_owned(),
-            ),
-            Self::Invitation(_, offer) => {
-                let (sender, name) = (offer.invited_by.as_deref().unwrap_or("Die Administration"), target_name(offer));
-                let role = match offer.role {
-                    MemberRole::Viewer => "Betrachter",
-                    MemberRole::Editor => "Bearbeiter",
-                    MemberRole::Owner => "Inhaber",
-                };
-                let opening = match offer.team {
-                    _ if offer.transfer => format!("{sender} möchte Ihnen die Website {name} übertragen."),
-                    Some(_) => format!("{sender} hat Sie als {role} in das Team „{name}“ eingeladen."),
-                    None => format!("{sender} hat Sie als {role} zur Website {name} eingeladen."),
-                };
-                let closing = format!("Der Link ist {INVITATION_DAYS} Tage gültig und funktioniert einmal.");
-                ("Ihre Einladung zu Ringtail", format!("{opening} Öffnen Sie diesen Link, um anzunehmen:"), closing)
-            }
-        }
-    }
-}
-
-/// Returns the domain of the site, or the name of the team without the characters from which mail programs make links.
-fn target_name(offer: &InvitationOffer) -> String {
-    let is_plain = |letter: char| letter.is_alphanumeric() || "&'-+!()".contains(letter);
-    let words = offer
-        .team
-        .iter()
-        .flat_map(|name| name.split(|letter| !is_plain(letter)));
-    let words: Vec<&str> = words
-        .filter(|word| !word.is_empty())
-        .chain(offer.site.as_deref())
-        .collect();
-    words.join(" ")
 }

@@ -2,11 +2,17 @@
 
 use ringtail_accounts::{KeyCreator, MemberTarget, Membership, User};
 use ringtail_api_model::{
-    ErrorCode, MemberDocument, MemberPage, MemberRole, NewMember, PageParameters,
+    ErrorCode, Holding, HoldingKind, MemberDocument, MemberPage, MemberRole, NewMember,
+    PageParameters,
 };
 use ringtail_metadata::{Actor, MetadataCommand, Scope, Stored};
 
-use super::{AccountService, conflict, not_found, parse_email, users::require_confirmed};
+use super::{
+    AccountService, conflict,
+    holdings::{Departure, LeavingPeople, checked_kept},
+    not_found, parse_email,
+    users::require_confirmed,
+};
 use crate::{access::ApiCaller, error::ApiError, paging::PageRequest, wire::api_time};
 
 const MEMBERS_MAX: usize = 1_000;
@@ -83,17 +89,32 @@ impl AccountService {
         self.replace_role(target, user, role, &caller.actor()).await
     }
 
-    /// Removes a member.
+    /// Lists the other access that the removal of a member affects.
+    pub fn member_holdings(
+        &self,
+        caller: &ApiCaller,
+        name: &TargetName,
+        user: u64,
+        kept: &[HoldingKind],
+    ) -> Result<Vec<Holding>, ApiError> {
+        let target = self.target(caller, name, MemberRole::Owner)?;
+        self.membership(target, user)?;
+        self.holdings(&self.departure_from(target, user, kept)?)
+    }
+
+    /// Removes a member, and ends the person's other access unless its kind is kept.
     pub async fn remove_member(
         &self,
         caller: &ApiCaller,
         name: &TargetName,
         user: u64,
-    ) -> Result<(), ApiError> {
+        kept: &[HoldingKind],
+    ) -> Result<Vec<Holding>, ApiError> {
         let _turn = self.begin_change().await?;
         self.end_membership(
             self.target(caller, name, MemberRole::Owner)?,
             user,
+            kept,
             &caller.actor(),
         )
         .await
@@ -112,8 +133,9 @@ impl AccountService {
                     .id,
             ),
         };
-        self.end_membership(target, caller.require_account()?.user, &caller.actor())
+        self.end_membership(target, caller.require_account()?.user, &[], &caller.actor())
             .await
+            .map(drop)
     }
 
     /// Resolves a team or site on which the caller has at least this role.
@@ -143,10 +165,10 @@ impl AccountService {
     ) -> Result<MemberDocument, ApiError> {
         if role < MemberRole::Owner {
             self.check_other_owner(target, user)?;
+            self.demote_in_sites(target, user, role, by).await?;
         }
         let membership = self.set_role(target, user, role, by).await?;
-        self.revoke_unauthorized_keys(self.directory().keys_created_by(user), by)
-            .await?;
+        self.after_role_change(target, user, by).await?;
         self.member_document(&membership)
     }
 
@@ -154,13 +176,72 @@ impl AccountService {
         &self,
         target: MemberTarget,
         user: u64,
+        kept: &[HoldingKind],
+        by: &Actor,
+    ) -> Result<Vec<Holding>, ApiError> {
+        let (membership, departure) = (
+            self.membership(target, user)?,
+            self.departure_from(target, user, kept)?,
+        );
+        self.check_other_owner(target, user)?;
+        // The holdings end first, so that a failed request can be repeated. The second pass finds those added in between.
+        let holdings = self.end_holdings(&departure, by).await?;
+        self.remove::<Membership>(membership.id, by).await?;
+        self.after_role_change(target, user, by).await?;
+        self.end_holdings(&departure, by).await?;
+        Ok(holdings)
+    }
+
+    fn departure_from(
+        &self,
+        target: MemberTarget,
+        user: u64,
+        kept: &[HoldingKind],
+    ) -> Result<Departure, ApiError> {
+        Ok(Departure {
+            sites: self.directory().sites_of(target),
+            people: LeavingPeople::Member(user, target),
+            kept: checked_kept(kept)?,
+        })
+    }
+
+    async fn after_role_change(
+        &self,
+        target: MemberTarget,
+        user: u64,
         by: &Actor,
     ) -> Result<(), ApiError> {
-        let membership = self.membership(target, user)?;
-        self.check_other_owner(target, user)?;
-        self.remove::<Membership>(membership.id, by).await?;
         self.revoke_unauthorized_keys(self.directory().keys_created_by(user), by)
-            .await
+            .await?;
+        match target {
+            MemberTarget::Team(team) => self.update_sponsor(team, by).await,
+            MemberTarget::Service | MemberTarget::Site(_) => Ok(()),
+        }
+    }
+
+    /// Lowers the roles that a team's owner has in its single sites, because an owner can grant them to themselves.
+    async fn demote_in_sites(
+        &self,
+        team: MemberTarget,
+        user: u64,
+        role: MemberRole,
+        by: &Actor,
+    ) -> Result<(), ApiError> {
+        let directory = self.directory();
+        let is_owner = |target| {
+            directory
+                .membership(target, user)
+                .is_some_and(|it| it.record.role == MemberRole::Owner)
+        };
+        if matches!(team, MemberTarget::Team(_)) && is_owner(team) {
+            for site in directory.sites_of(team) {
+                if is_owner(MemberTarget::Site(site)) {
+                    self.set_role(MemberTarget::Site(site), user, role, by)
+                        .await?;
+                }
+            }
+        }
+        Ok(())
     }
 
     pub(super) async fn set_role(
@@ -244,34 +325,31 @@ impl AccountService {
         Err(conflict(ErrorCode::LimitReached, message))
     }
 
-    /// Revokes the keys whose creators are no longer owners.
+    /// Revokes the keys whose creators are no longer owners. A write key stays, because the site's server would lose events.
     pub(super) async fn revoke_unauthorized_keys(
         &self,
         keys: Vec<Stored<KeyCreator>>,
         by: &Actor,
     ) -> Result<(), ApiError> {
         for Stored { id, record, .. } in keys {
-            let is_live = self
-                .admin
-                .metadata_view
-                .key(record.key)
-                .is_some_and(|key| !key.is_revoked);
-            if is_live {
-                if self.directory().is_owner(
-                    record.user,
-                    record
-                        .site
-                        .map_or(MemberTarget::Service, MemberTarget::Site),
-                ) {
-                    continue;
-                }
+            // The record of a revoked key is still needed to find the links that the key has created.
+            let Some(key) = self.admin.metadata_view.key(record.key) else {
+                self.remove::<KeyCreator>(id, by).await?;
+                continue;
+            };
+            let target = record
+                .site
+                .map_or(MemberTarget::Service, MemberTarget::Site);
+            if !key.is_revoked
+                && key.scope != Scope::Write
+                && !self.directory().is_owner(record.user, target)
+            {
                 let command = MetadataCommand::RevokeKey { key: record.key };
                 self.admin
                     .metadata
                     .execute(command, by, "its creator is no longer an owner")
                     .await?;
             }
-            self.remove::<KeyCreator>(id, by).await?;
         }
         Ok(())
     }

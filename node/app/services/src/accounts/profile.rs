@@ -10,6 +10,7 @@ use ringtail_proto::ErrorKind;
 
 use super::{
     AccountService, RequestOrigin,
+    emails::CredentialChange,
     sign_in::{as_forbidden, wrong_code},
 };
 use crate::{access::ApiCaller, error::ApiError};
@@ -54,6 +55,7 @@ impl AccountService {
             totp,
             new_password,
         } = change;
+        self.check_passwords_allowed()?;
         // The new password is checked first, so that a weak one does not use up the code.
         let (_, user) = self
             .admin
@@ -71,7 +73,7 @@ impl AccountService {
             &user,
             change,
             &caller.actor(),
-            "changed the password",
+            (CredentialChange::Password, "changed the password"),
             origin,
         )
         .await
@@ -135,7 +137,10 @@ impl AccountService {
                 &user,
                 change,
                 &caller.actor(),
-                "enabled a second factor",
+                (
+                    CredentialChange::SecondFactorEnabled,
+                    "enabled a second factor",
+                ),
                 origin,
             )
             .await?;
@@ -155,7 +160,10 @@ impl AccountService {
             &user,
             change,
             &caller.actor(),
-            "removed the second factor",
+            (
+                CredentialChange::SecondFactorRemoved,
+                "removed the second factor",
+            ),
             origin,
         )
         .await
@@ -182,6 +190,7 @@ impl AccountService {
             "replaced the recovery codes",
         )
         .await?;
+        self.announce(&user.record, CredentialChange::RecoveryCodes);
         Ok(RecoveryCodeList { recovery_codes })
     }
 
@@ -216,7 +225,7 @@ impl AccountService {
         user: &Stored<User>,
         change: impl Fn(&mut User),
         by: &Actor,
-        why: &str,
+        (kind, why): (CredentialChange, &str),
         origin: &RequestOrigin,
     ) -> Result<String, ApiError> {
         let change = |user: &mut User| {
@@ -224,13 +233,14 @@ impl AccountService {
             user.pending_totp = None;
             user.epoch += 1;
         };
-        self.start_session(&self.update_user(user, change, by, why).await?, origin)
-            .await
+        let user = self.update_user(user, change, by, why).await?;
+        self.announce(&user.record, kind);
+        self.start_session(&user, origin).await
     }
 
     /// Changes a user. Fails if the sessions were revoked since `user` was read, because the request is then no longer
     /// authorized.
-    async fn update_user(
+    pub(super) async fn update_user(
         &self,
         user: &Stored<User>,
         change: impl Fn(&mut User),

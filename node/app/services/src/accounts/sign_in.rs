@@ -22,6 +22,7 @@ impl AccountService {
         totp: Option<&str>,
         origin: &RequestOrigin,
     ) -> Result<String, ApiError> {
+        self.check_passwords_allowed()?;
         let email = parse_email(email)?;
         // A client that is over its limit must not cause a request to the leader.
         drop(self.throttles.by_address(origin.address)?);
@@ -188,7 +189,7 @@ impl AccountService {
             .access
             .current_session(caller.require_account()?)?;
         let check = async {
-            if user.record.password_hash.is_some() {
+            if user.record.password_hash.is_some() && !self.is_sso_required() {
                 let password = proof.password.as_deref().unwrap_or_default();
                 self.check_password(
                     user.record.email.as_str(),

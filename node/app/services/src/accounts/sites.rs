@@ -1,20 +1,24 @@
-//! The ownership of sites: adding them to a team, transferring them, and claiming a domain that another team uses.
+//! The ownership of sites: adding them to a team and transferring them.
 
-use ringtail_accounts::{DomainProof, KeyCreator, TeamSite};
+use ringtail_accounts::{KeyCreator, TeamSite};
 use ringtail_api_model::{
-    DomainClaimDocument, ErrorCode, MemberRole, NewSite, SignUpMode, SiteDocument,
+    ErrorCode, Holding, HoldingKind, MemberRole, NewSite, SiteDocument, SiteTransfer,
 };
-use ringtail_metadata::{Actor, Domain, MetadataCommand, MetadataError, Site, zone};
-use ringtail_proto::{ErrorKind, SiteId};
+use ringtail_metadata::{Actor, Domain, MetadataError, zone};
+use ringtail_proto::{SiteId, Tenant};
 
-use super::{AccountService, conflict};
+use super::{
+    AccountService, conflict,
+    holdings::{Departure, LeavingPeople, checked_kept},
+};
 use crate::{
     access::ApiCaller,
-    admin::{AUDIT_REASON, host_of},
+    admin::{AUDIT_REASON, check_proof, host_of},
     error::ApiError,
 };
 
-const CLAIM_ATTEMPTS: usize = 20;
+/// The number of former sites with stored usage that a tenant can have for each site of its quota.
+const FORMER_SITES_PER_SITE_MAX: usize = 10;
 
 impl AccountService {
     /// Adds a site to a team. A site that a key adds has no team unless the request names one.
@@ -35,7 +39,8 @@ impl AccountService {
         if self.admin.metadata_view.site_by_domain(&domain).is_some() {
             return Err(domain_taken(&domain));
         }
-        let team = self.team_for_site(caller, new.team).await?;
+        let team = self.team_for_site(caller, new.team, None).await?;
+        check_proof(&self.admin.metadata_view, caller, Some(team), &domain)?;
         let site = self
             .create_site(&domain, &timezone, team, &caller.actor())
             .await?;
@@ -46,7 +51,7 @@ impl AccountService {
     }
 
     /// Adds a site to a team. Returns `None` if another site has the domain.
-    async fn create_site(
+    pub(super) async fn create_site(
         &self,
         domain: &Domain,
         timezone: &str,
@@ -67,149 +72,84 @@ impl AccountService {
         Ok(Some(site))
     }
 
-    /// Moves a site to another team. Its own members, links and write keys stay.
+    /// Lists the access that the transfer of a site affects.
+    pub fn transfer_holdings(
+        &self,
+        caller: &ApiCaller,
+        domain: &str,
+        team: Option<u64>,
+        kept: &[HoldingKind],
+    ) -> Result<Vec<Holding>, ApiError> {
+        let site = self
+            .admin
+            .access
+            .site_with_role(caller, MemberRole::Owner, domain)?
+            .id;
+        if let Some(team) = team {
+            self.admin.access.team(caller, MemberRole::Editor, team)?;
+        }
+        self.holdings(&self.departure_by_transfer(site, team, kept)?)
+    }
+
+    /// Moves a site to another team, and ends the access of the people outside of it.
     pub async fn transfer_site(
         &self,
         caller: &ApiCaller,
         domain: &str,
-        team: u64,
+        transfer: &SiteTransfer,
     ) -> Result<SiteDocument, ApiError> {
         let _turn = self.begin_change().await?;
         let site = self
             .admin
             .access
-            .site_with_role(caller, MemberRole::Owner, domain)?;
-        caller.require_role(MemberRole::Owner, self.directory().holder_of(site.id))?;
-        self.set_team(
-            site.id,
-            self.team_for_site(caller, Some(team)).await?,
-            &caller.actor(),
-        )
-        .await?;
-        Ok(self.admin.document(caller, &site))
+            .site_with_role(caller, MemberRole::Owner, domain)?
+            .id;
+        caller.require_role(MemberRole::Owner, self.directory().holder_of(site))?;
+        let team = self
+            .team_for_site(caller, Some(transfer.team), Some(site))
+            .await?;
+        self.move_site(site, team, &transfer.keep, &caller.actor())
+            .await?;
+        Ok(self.admin.document(caller, &*self.admin.site(site)?))
     }
 
-    /// Returns the token with which the caller proves control of a domain.
-    pub fn start_claim(
+    /// Returns the departure that a transfer causes. It has no sites if the team does not change.
+    fn departure_by_transfer(
         &self,
-        caller: &ApiCaller,
-        domain: &str,
-    ) -> Result<DomainClaimDocument, ApiError> {
-        let proof = self.proof(caller, &Domain::parse(host_of(domain))?)?;
-        Ok(DomainClaimDocument {
-            dns_name: proof.dns_name(),
-            file_url: proof.file_url(),
-            token: proof.token,
+        site: SiteId,
+        team: Option<u64>,
+        kept: &[HoldingKind],
+    ) -> Result<Departure, ApiError> {
+        let is_moving = team.is_none() || self.admin.metadata_view.team_of(site) != team;
+        Ok(Departure {
+            sites: Vec::from_iter(is_moving.then_some(site)),
+            people: LeavingPeople::Outside(team),
+            kept: checked_kept(kept)?,
         })
     }
 
-    /// Checks the proof of a domain, takes the domain from the site that has it, and adds a new site.
-    pub async fn finish_claim(
+    pub(super) async fn move_site(
         &self,
-        caller: &ApiCaller,
-        new: NewSite,
-    ) -> Result<SiteDocument, ApiError> {
-        let domain = Domain::parse(host_of(&new.domain))?;
-        let proof = self.proof(caller, &domain)?;
-        let timezone = zone::canonical_name(&new.timezone)?;
-        self.throttles
-            .outgoing_request(caller.require_account()?.user)?;
-        if !self
-            .options
-            .prover
-            .is_published(&proof)
-            .await
-            .map_err(ApiError::internal)?
-        {
-            let error = ApiError::new(
-                ErrorKind::Forbidden,
-                "neither the DNS record nor the file holds the token yet",
-            );
-            return Err(error.with_code(ErrorCode::DomainNotProved));
-        }
-        let turn = self.begin_change().await?;
-        let (team, actor, view) = (
-            self.team_for_site(caller, new.team).await?,
-            caller.actor(),
-            &self.admin.metadata_view,
-        );
-        // The former owner can take the domain back between the two writes, through an alias or another node.
-        for _ in 0..CLAIM_ATTEMPTS {
-            if let Some(former) = view.site_by_domain(&domain) {
-                // Sites without a team cannot be claimed, and a claim must not lift a suspension.
-                let is_protected = self.directory().ownership(former.id).is_none()
-                    || view.quota(Some(former.id)).suspended;
-                if is_protected || caller.require_control(Some(former.id)).is_ok() {
-                    break;
-                }
-                self.release(&former, &domain, &actor).await?;
-            }
-            if let Some(site) = self.create_site(&domain, &timezone, team, &actor).await? {
-                drop(turn);
-                return self.admin.deliver_settings(caller, site).await;
-            }
-        }
-        Err(domain_taken(&domain))
-    }
-
-    /// Removes a domain, with and without `www.`, from a site. The site keeps its data, which the claimant never sees.
-    async fn release(&self, former: &Site, domain: &Domain, by: &Actor) -> Result<(), ApiError> {
-        let is_claimed = |name: &Domain| name == domain || **name == *Domain::toggle_www(domain);
-        let (site, why) = (former.id, "another user has proved control of the domain");
-        let aliases: Vec<Domain> = former
-            .aliases
-            .iter()
-            .filter(|name| !is_claimed(name))
-            .cloned()
-            .collect();
-        let set_aliases = |aliases| MetadataCommand::SetAliases { site, aliases };
-        let mut commands = Vec::new();
-        if is_claimed(&former.domain) {
-            // The name is random, so that the former owner cannot block it. A rename adds the old name to the aliases,
-            // which must have room for it.
-            let suffix: String = ringtail_accounts::random_hex().chars().take(8).collect();
-            let label = domain
-                .strip_prefix("www.")
-                .unwrap_or(domain)
-                .split('.')
-                .next()
-                .unwrap_or_default();
-            let domain = Domain::parse(&format!("{label}.{suffix}.invalid"))?;
-            commands = vec![
-                set_aliases(Vec::new()),
-                MetadataCommand::RenameSite { site, domain },
-            ];
-        }
-        for command in commands.into_iter().chain([set_aliases(aliases)]) {
-            self.admin.metadata.execute(command, by, why).await?;
-        }
-        Ok(())
-    }
-
-    fn proof(&self, caller: &ApiCaller, domain: &Domain) -> Result<DomainProof, ApiError> {
-        if self.options.sign_up != SignUpMode::Open {
-            return Err(ApiError::new(
-                ErrorKind::Forbidden,
-                "domains can be claimed only where sign-up is open; ask your administrator",
-            ));
-        }
-        let cluster = self
-            .admin
-            .metadata_view
-            .cluster()
-            .ok_or(MetadataError::NotInitialised)?;
-        Ok(DomainProof::new(
-            cluster.id,
-            caller.require_account()?.user,
-            domain,
-        ))
+        site: SiteId,
+        team: u64,
+        kept: &[HoldingKind],
+        by: &Actor,
+    ) -> Result<(), ApiError> {
+        let departure = self.departure_by_transfer(site, Some(team), kept)?;
+        self.quotas.keep_usage(site, by).await?;
+        // The holdings end first, so that a failed request can be repeated. The second pass finds those added in between.
+        self.end_holdings(&departure, by).await?;
+        self.move_proofs(&*self.admin.site(site)?, team, by).await?;
+        self.set_team(site, team, by).await?;
+        self.end_holdings(&departure, by).await.map(drop)
     }
 
     /// Returns the requested team or the caller's default one, if the caller may add a site to it.
-    async fn team_for_site(
+    pub(super) async fn team_for_site(
         &self,
         caller: &ApiCaller,
         requested: Option<u64>,
+        moved: Option<SiteId>,
     ) -> Result<u64, ApiError> {
         let team = match requested {
             Some(team) => self.admin.access.team(caller, MemberRole::Editor, team)?.id,
@@ -218,32 +158,42 @@ impl AccountService {
                     .await?
             }
         };
+        self.update_sponsor(team, &caller.actor()).await?;
         if !caller.is_operator() {
-            self.check_room_for_site(team)?;
+            self.check_room_for_site(team, moved)?;
         }
         Ok(team)
     }
 
-    pub(super) fn check_room_for_site(&self, team: u64) -> Result<(), ApiError> {
-        let max = self.options.sites_per_team_max;
-        if self.directory().sites_of_team(team).len() < max {
-            Ok(())
+    /// Fails unless a team may have another site. `moved` is an existing site, which may already count against the quota.
+    pub(super) fn check_room_for_site(
+        &self,
+        team: u64,
+        moved: Option<SiteId>,
+    ) -> Result<(), ApiError> {
+        self.check_not_suspended(team)?;
+        let view = &self.admin.metadata_view;
+        let (tenant, quota) = view.share(Tenant::Team(team), "sites");
+        let max = match quota.sites {
+            Some(0) => return Ok(()),
+            Some(max) => max as usize,
+            None => self.options.sites_per_team_max,
+        };
+        let sites = view.sites_sharing_limit(tenant, "sites");
+        let message = if sites.iter().filter(|site| Some(**site) != moved).count() >= max {
+            format!(
+                "this {} can have at most {max} sites, including deleted ones that can be restored",
+                tenant.noun()
+            )
+        } else if view.former_usage(tenant).len() >= max.saturating_mul(FORMER_SITES_PER_SITE_MAX) {
+            "too many sites were deleted or transferred within a year; contact the operator of this service".to_owned()
         } else {
-            Err(conflict(
-                ErrorCode::LimitReached,
-                format!(
-                    "a team can have at most {max} sites, including deleted ones that can be restored"
-                ),
-            ))
-        }
+            return Ok(());
+        };
+        Err(conflict(ErrorCode::LimitReached, message))
     }
 
-    pub(super) async fn set_team(
-        &self,
-        site: SiteId,
-        team: u64,
-        by: &Actor,
-    ) -> Result<(), ApiError> {
+    async fn set_team(&self, site: SiteId, team: u64, by: &Actor) -> Result<(), ApiError> {
         let change = |ownership: &mut TeamSite| {
             ownership.team = team;
             Ok(())
@@ -262,7 +212,7 @@ impl AccountService {
     }
 }
 
-fn domain_taken(domain: &Domain) -> ApiError {
+pub(super) fn domain_taken(domain: &Domain) -> ApiError {
     conflict(
         ErrorCode::DomainTaken,
         format!("domain {domain} already belongs to a site"),

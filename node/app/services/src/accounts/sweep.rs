@@ -5,13 +5,15 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use ringtail_accounts::{
-    AccountLink, Invitation, KeyCreator, MemberTarget, Membership, Session, Team, User,
+    AccountLink, Invitation, KeyCreator, MailRecipient, MemberTarget, Membership, Session,
+    SiteDeletion, Team, User,
 };
-use ringtail_metadata::{Actor, ClusterRecord, Stored};
+use ringtail_membership::is_clock_settled;
+use ringtail_metadata::{Actor, ClusterRecord, FormerUsage, Stored};
 use ringtail_runtime::JobRunner;
 
 use super::AccountService;
-use crate::error::ApiError;
+use crate::{error::ApiError, quotas::oldest_kept_month};
 
 const INTERVAL: Duration = Duration::from_secs(10);
 /// The number of records of each kind that one round visits. A million take three hours.
@@ -52,8 +54,34 @@ impl AccountService {
             now < it.token.expires && directory.is_authorized(it)
         })
         .await?;
+        self.sweep_tenants(cursors, by).await?;
         let has_target = |it: &Membership| !matches!(it.target, MemberTarget::Team(team) if directory.get::<Team>(team).is_none());
         self.retain(cursors, by, has_target).await
+    }
+
+    async fn sweep_tenants(&self, cursors: &Cursors, by: &Actor) -> Result<(), ApiError> {
+        for recipient in self.next_page::<MailRecipient>(cursors)? {
+            if !self.is_recipient_needed(&recipient) {
+                self.remove::<MailRecipient>(recipient.id, by).await?;
+            }
+            tokio::task::yield_now().await;
+        }
+        let view = &self.admin.metadata_view;
+        self.retain(cursors, by, |it: &SiteDeletion| {
+            view.site(it.site).is_some()
+                || view
+                    .erasures()
+                    .iter()
+                    .any(|erasure| erasure.site == it.site)
+        })
+        .await?;
+        let oldest = oldest_kept_month(self.now());
+        // A wrong clock must not delete the basis of bills.
+        let is_clock_doubtful = !is_clock_settled(&*self.admin.clock);
+        self.retain(cursors, by, |it: &FormerUsage| {
+            is_clock_doubtful || it.months.keys().any(|month| *month >= oldest)
+        })
+        .await
     }
 
     async fn retain<T: ClusterRecord>(

@@ -1,13 +1,14 @@
 //! Creates, lists, renames and deletes teams.
 
-use ringtail_accounts::{MemberTarget, Membership, Team};
+use ringtail_accounts::{MemberTarget, Membership, Team, random_hex};
 use ringtail_api_model::{ErrorCode, MemberRole, PageParameters, SiteList, TeamDocument, TeamPage};
-use ringtail_metadata::{Actor, ClusterRecord as _, NAME_BYTES_MAX, Scope, Stored};
+use ringtail_metadata::{Actor, ClusterRecord as _, NAME_BYTES_MAX, QuotaLevel, Scope, Stored};
+use ringtail_proto::{ErrorKind, Feature, Tenant};
 
 use super::{AccountService, conflict};
 use crate::{
     access::ApiCaller,
-    admin::{AUDIT_REASON, describe_team},
+    admin::{AUDIT_REASON, describe_team, user_of_actor},
     error::ApiError,
     paging::PageRequest,
 };
@@ -117,6 +118,9 @@ impl AccountService {
     pub async fn remove_team(&self, caller: &ApiCaller, id: u64) -> Result<(), ApiError> {
         let (_turn, actor) = (self.begin_change().await?, caller.actor());
         self.admin.access.team(caller, MemberRole::Owner, id)?;
+        if !caller.is_operator() {
+            self.check_not_suspended(id)?;
+        }
         if self.has_sites(id) {
             return Err(conflict(
                 ErrorCode::TeamHasSites,
@@ -128,6 +132,55 @@ impl AccountService {
             self.remove::<Membership>(membership.id, &actor).await?;
         }
         Ok(())
+    }
+
+    /// Fails if the operator has suspended this team. A default that suspends all new sites until their approval does not count.
+    pub(super) fn check_not_suspended(&self, team: u64) -> Result<(), ApiError> {
+        if self
+            .admin
+            .metadata_view
+            .quota_overrides(QuotaLevel::Team(team))
+            .get("suspended")
+            == Some(&true.into())
+        {
+            let message = format!("team {team} is suspended; contact the operator of this service");
+            return Err(ApiError::new(ErrorKind::Forbidden, message));
+        }
+        Ok(())
+    }
+
+    /// Makes the acting owner the sponsor of a team whose sponsor is no longer an owner. Choosing any other owner would let one
+    /// user push a team's usage onto another.
+    pub(super) async fn update_sponsor(&self, team: u64, by: &Actor) -> Result<(), ApiError> {
+        let view = &self.admin.metadata_view;
+        if view
+            .sponsor_of(team)
+            .is_some_and(|user| !self.directory().is_owner(user, MemberTarget::Team(team)))
+            && view.has_feature(Feature::Tenants)
+            && self.check_not_suspended(team).is_ok()
+            && let Some(owner) = user_of_actor(&by.who)
+            && self.teams_of(owner, MemberRole::Owner).contains(&team)
+        {
+            let change = |team: &mut Team| {
+                team.later_sponsor = Some(owner);
+                Ok(())
+            };
+            self.admin
+                .metadata
+                .update_cluster_record(team, change, by, "its sponsor is no longer an owner")
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the enabled owner who joined a team first.
+    pub(super) fn oldest_owner(&self, team: u64) -> Option<u64> {
+        let (directory, target) = (self.directory(), MemberTarget::Team(team));
+        let owners = directory
+            .members(target)
+            .into_iter()
+            .filter(|it| directory.is_owner(it.record.user, target));
+        owners.min_by_key(|it| it.id).map(|it| it.record.user)
     }
 
     /// Returns true if a team owns a site that is not deleted. Its deleted sites are purged when the team is removed.
@@ -163,7 +216,19 @@ impl AccountService {
         owner: Option<u64>,
         by: &Actor,
     ) -> Result<Stored<Team>, ApiError> {
-        let team = self.insert(Team::new(name), by).await?;
+        // A new team must not be a way out of a suspension.
+        for team in owner
+            .map(|user| self.admin.metadata_view.teams_of(Tenant::User(user)))
+            .unwrap_or_default()
+        {
+            self.check_not_suspended(team)?;
+        }
+        let team = Team {
+            name: name.trim().to_owned(),
+            suffix: random_hex().chars().take(16).collect(),
+            later_sponsor: None,
+        };
+        let team = self.insert(team, by).await?;
         if let Some(owner) = owner {
             self.set_role(MemberTarget::Team(team.id), owner, MemberRole::Owner, by)
                 .await?;

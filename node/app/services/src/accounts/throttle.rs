@@ -4,7 +4,7 @@ use std::{net::IpAddr, sync::Arc};
 
 use ringtail_api_model::ErrorCode;
 use ringtail_gateway::{BucketTable, Rate, RateBucket};
-use ringtail_proto::ErrorKind;
+use ringtail_proto::{ErrorKind, Tenant};
 use ringtail_runtime::Clock;
 
 use crate::error::ApiError;
@@ -43,6 +43,7 @@ pub(super) struct Throttles {
     requests_by_address: Limit,
     requests_by_user: Limit,
     emails_by_recipient: Limit,
+    announcements: Limit,
 }
 
 /// An attempt that is counted in advance, so that concurrent guesses cannot exceed a limit. Unless it is kept,
@@ -76,6 +77,7 @@ impl Throttles {
             requests_by_address: Limit::new(seed, 50, 120),
             requests_by_user: Limit::new(seed, 50, 30),
             emails_by_recipient: Limit::new(seed, 5, 3),
+            announcements: Limit::new(seed, 20, 10),
         }
     }
 
@@ -117,6 +119,23 @@ impl Throttles {
     /// Counts an email or another outgoing request that a user causes.
     pub(super) fn outgoing_request(&self, user: u64) -> Result<(), ApiError> {
         self.begin([self.requests_by_user.of_key(&user.to_string())])
+            .map(Attempt::keep)
+    }
+
+    /// Counts an email that asks an address for its consent. It leaves the recipient's limit on password links untouched.
+    pub(super) fn consent_request(&self, tenant: Tenant, recipient: &str) -> Result<(), ApiError> {
+        self.begin([
+            self.requests_by_user
+                .of_key(&format!("consent {}", tenant.number())),
+            self.emails_by_recipient
+                .of_key(&format!("consent {recipient}")),
+        ])
+        .map(Attempt::keep)
+    }
+
+    /// Counts an email about a changed credential.
+    pub(super) fn announcement(&self, recipient: &str) -> Result<(), ApiError> {
+        self.begin([self.announcements.of_key(recipient)])
             .map(Attempt::keep)
     }
 

@@ -1,6 +1,6 @@
 //! The operator's management of users, and the creation and deletion of accounts.
 
-use ringtail_accounts::{LinkPurpose, MemberTarget, Membership, SsoIdentity, Team, User};
+use ringtail_accounts::{LinkPurpose, MemberTarget, Membership, Team, User};
 use ringtail_api_model::{
     ErrorCode, MemberRole, NewUser, PageParameters, PasswordLinkDocument, UserDocument,
     UserLanguage, UserPage, UserPatch,
@@ -8,7 +8,9 @@ use ringtail_api_model::{
 use ringtail_metadata::{Actor, ClusterRecord as _, MetadataError, Scope, Stored};
 use ringtail_proto::ErrorKind;
 
-use super::{AccountService, conflict, links::link_url, not_found, parse_email};
+use super::{
+    AccountService, conflict, emails::CredentialChange, links::link_url, not_found, parse_email,
+};
 use crate::{access::ApiCaller, error::ApiError, paging::PageRequest, wire::api_time};
 
 /// The lifetime of a password link that the operator creates.
@@ -69,18 +71,23 @@ impl AccountService {
         caller.require(Scope::Admin, None)?;
         let email = patch.email.as_deref().map(parse_email).transpose()?;
         let (_turn, actor) = (self.begin_change().await?, caller.actor());
-        let former = self.user(id)?.record;
+        let former = self.user(id)?;
         if patch.operator == Some(true) && email.is_none() {
-            require_confirmed(&former)?;
+            require_confirmed(&former.record)?;
         }
         // The account may be passing to another person, so the former one must not keep single sign-on.
-        if email.as_ref().is_some_and(|email| *email != former.email) {
-            for identity in self.directory().of_user::<SsoIdentity>(id) {
-                self.remove::<SsoIdentity>(identity.id, &actor).await?;
-            }
+        if patch.unlink_sso
+            || email
+                .as_ref()
+                .is_some_and(|email| *email != former.record.email)
+        {
+            self.unlink_sso(id, &actor).await?;
         }
         if patch.disabled == Some(true) || patch.operator == Some(false) {
             self.check_other_owner(MemberTarget::Service, id)?;
+        }
+        if let Some(email) = &email {
+            self.release_address(email, Some(id), &actor).await?;
         }
         let changes = [
             (email.is_some(), "changed the address"),
@@ -111,6 +118,16 @@ impl AccountService {
                 .await
                 .map_err(user_error)?;
         }
+        if let Some(email) = &email {
+            self.finish_email_change(&former, email, &actor).await?;
+        }
+        if patch.remove_totp && former.record.second_factor.is_some() {
+            self.announce(&former.record, CredentialChange::SecondFactorRemoved);
+        }
+        if patch.disabled == Some(true) {
+            self.end_holdings(&self.departure_from_service(id, false), &actor)
+                .await?;
+        }
         match (
             patch.operator,
             self.directory().membership(MemberTarget::Service, id),
@@ -120,6 +137,12 @@ impl AccountService {
                     .await?,
             ),
             (Some(false), Some(membership)) => {
+                let (mut departure, own) = (
+                    self.departure_from_service(id, true),
+                    self.directory().sites_of_user(id),
+                );
+                departure.sites.retain(|site| !own.contains(site));
+                self.end_holdings(&departure, &actor).await?;
                 self.remove::<Membership>(membership.id, &actor).await?;
             }
             _ => {}
@@ -144,6 +167,7 @@ impl AccountService {
     ) -> Result<PasswordLinkDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         self.catch_up().await?;
+        self.check_passwords_allowed()?;
         // This update changes nothing. It records the link in the audit log.
         let (metadata, actor) = (&self.admin.metadata, caller.actor());
         let user = metadata
@@ -166,12 +190,17 @@ impl AccountService {
         user: User,
         by: &Actor,
     ) -> Result<Stored<User>, ApiError> {
+        if user.is_email_confirmed {
+            self.release_address(&user.email, None, by).await?;
+        }
         self.insert(user, by).await.map_err(user_error)
     }
 
     pub(super) async fn delete_user(&self, id: u64, by: &Actor) -> Result<(), ApiError> {
         let _turn = self.begin_change().await?;
         let teams = self.teams_to_delete(self.user(id)?.id)?;
+        self.end_holdings(&self.departure_from_service(id, true), by)
+            .await?;
         self.remove::<User>(id, by).await?;
         for team in teams {
             self.remove::<Team>(team, by).await?;
@@ -211,7 +240,8 @@ impl AccountService {
             operator: self.directory().is_operator(stored.id),
             disabled: user.is_disabled,
             email_confirmed: user.is_email_confirmed,
-            has_password: user.password_hash.is_some(),
+            has_password: user.password_hash.is_some() && !self.is_sso_required(),
+            has_sso: self.has_sso(stored.id),
             has_totp: user.second_factor.is_some(),
             recovery_codes: user
                 .second_factor

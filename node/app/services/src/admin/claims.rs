@@ -1,5 +1,7 @@
 //! Decides which domains a site's own keys and owners may give it.
 
+use ringtail_accounts::{Directory, MemberTarget};
+use ringtail_api_model::{ErrorCode, MemberRole};
 use ringtail_metadata::{Domain, MetadataView, Site};
 use ringtail_proto::ErrorKind;
 
@@ -21,6 +23,7 @@ pub(super) fn check(
     let is_allowed = match view.site_by_domain(name.as_str()) {
         Some(owner) => owner.id == site.id,
         None => {
+            check_proof(view, caller, view.team_of(site.id), name)?;
             let is_below = |own: &Domain| is_subdomain(name.as_str(), own.as_str());
             // An account could also add the name as a site of its own.
             caller.account().is_some()
@@ -36,7 +39,31 @@ pub(super) fn check(
     Err(ApiError::new(ErrorKind::Conflict, message))
 }
 
-fn is_subdomain(name: &str, parent: &str) -> bool {
+/// Fails if a team other than `team` has proved the domain or one above it, unless the caller is an editor there.
+pub(crate) fn check_proof(
+    view: &MetadataView,
+    caller: &ApiCaller,
+    team: Option<u64>,
+    name: &str,
+) -> Result<(), ApiError> {
+    match Directory::new(view).proof_of(name).map(|it| it.record) {
+        Some(proof)
+            if Some(proof.team) != team
+                && caller
+                    .require_role(MemberRole::Editor, MemberTarget::Team(proof.team))
+                    .is_err() =>
+        {
+            let message = format!(
+                "another team has proved control of {}; prove {name} to use it",
+                proof.domain
+            );
+            Err(ApiError::new(ErrorKind::Conflict, message).with_code(ErrorCode::DomainTaken))
+        }
+        _ => Ok(()),
+    }
+}
+
+pub(crate) fn is_subdomain(name: &str, parent: &str) -> bool {
     let parent = parent.strip_prefix("www.").unwrap_or(parent);
     // A site with a name such as `shop` does not own the top-level domain.
     parent.contains('.')

@@ -3,7 +3,9 @@
 use ringtail_accounts::{Directory, MemberTarget, Team};
 use ringtail_analytics::RuleSet;
 use ringtail_api_model::{GoalDocument, KeyDocument, SiteDocument, TeamDocument, TextId};
-use ringtail_metadata::{Domain, GoalCondition, Key, MetadataView, Scope, Site, SiteGoal, Stored};
+use ringtail_metadata::{
+    Domain, GoalCondition, Key, MetadataView, Scope, SharedLink, Site, SiteGoal, Stored,
+};
 
 use crate::{
     access::ApiCaller,
@@ -51,6 +53,8 @@ pub(super) fn describe_site(view: &MetadataView, caller: &ApiCaller, site: &Site
         excluded_countries: site.config.excluded_countries.clone(),
         excluded_hosts: site.config.excluded_hosts.clone(),
         public: site.config.public,
+        public_scope: site.config.public_scope.as_ref().map(Into::into),
+        has_unlimited_guests: may_change && has_unlimited_guests(view, site),
         embed_origins: site.config.embed_origins.clone(),
         client_ids: site.config.client_ids,
         sales_need_key: site.config.sales_need_key,
@@ -60,6 +64,26 @@ pub(super) fn describe_site(view: &MetadataView, caller: &ApiCaller, site: &Site
             .and_then(|account| account.role(MemberTarget::Site(site.id))),
         team: team.map(|team| describe_team(&directory, caller, team)),
     }
+}
+
+fn has_unlimited_guests(view: &MetadataView, site: &Site) -> bool {
+    let links = view
+        .records(site.id)
+        .all::<SharedLink>()
+        .unwrap_or_default();
+    site.config.public && site.config.public_scope.is_none()
+        || links.iter().any(|link| link.record.scope.is_none())
+}
+
+/// Returns the user in the name of an actor, such as `operator 5 (ada@example.org)`.
+pub(crate) fn user_of_actor(actor: &str) -> Option<u64> {
+    actor
+        .strip_prefix("user ")
+        .or_else(|| actor.strip_prefix("operator "))?
+        .split(' ')
+        .next()?
+        .parse()
+        .ok()
 }
 
 fn is_reprocessed_with_order_records(view: &MetadataView, site: &Site) -> bool {

@@ -3,7 +3,7 @@
 use ringtail_accounts::KeyCreator;
 use ringtail_api_model::{KeyDocument, KeyListParameters, KeyPage, NewApiKey};
 use ringtail_metadata::{KeyId, MetadataCommand, MetadataError, Scope, Secret};
-use ringtail_proto::{ErrorKind, UnixMillis};
+use ringtail_proto::{ErrorKind, Feature, UnixMillis};
 
 use super::{AUDIT_REASON, AdminService, DAY_MS, documents::describe_key, page_size};
 use crate::{access::ApiCaller, error::ApiError};
@@ -26,6 +26,9 @@ impl AdminService {
                 None
             }
         };
+        if let Some(site) = site {
+            self.access.check_room_for_key(caller, site)?;
+        }
         let scope = Scope::from_name(&key.scope).ok_or_else(|| {
             ApiError::invalid(format!(
                 "invalid scope {:?}; expected read, write or admin",
@@ -42,8 +45,9 @@ impl AdminService {
             .metadata
             .add_key(key, &caller.actor(), AUDIT_REASON)
             .await?;
-        // A write key reveals nothing, and revoking it with its creator would lose the events of the site's server.
-        if let Some(account) = caller.account().filter(|_| scope != Scope::Write) {
+        // An older node would revoke a write key together with its creator.
+        let is_recorded = scope != Scope::Write || self.metadata_view.has_feature(Feature::Tenants);
+        if let Some(account) = caller.account().filter(|_| is_recorded) {
             let creator = KeyCreator {
                 user: account.user,
                 key: key.id,

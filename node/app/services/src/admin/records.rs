@@ -1,21 +1,14 @@
-//! The records that users store for a site: segments, funnels, annotations and shared links.
+//! The records that users store for a site: segments, funnels and annotations.
 
-use ringtail_api_model::{
-    ApiTime, FunnelOptions, LinkDocument, NewSharedLink, RecordOrigin, StatsFilter,
-};
+use ringtail_api_model::{ApiTime, FunnelOptions, GuestReport, StatsFilter};
 use ringtail_metadata::{
-    Annotation, GoalCondition, Record, SavedFunnel, Scope, Segment, SharedLink, SharedLinkRef,
-    Site, SiteRecords, Stored,
+    Annotation, GoalCondition, Record, SavedFunnel, Scope, Segment, Site, SiteRecords, Stored,
 };
-use ringtail_proto::{ErrorKind, Feature, UnixMillis};
 use ringtail_query::{GoalInfo, QueryError, check_funnel, check_segment};
 use serde::Serialize;
 
-use super::{AUDIT_REASON, AdminService, DAY_MS};
+use super::{AUDIT_REASON, AdminService};
 use crate::{access::ApiCaller, error::ApiError, wire::api_time};
-
-/// The maximum lifetime of an expiring link: ten years. A link without an expiry lasts until it is deleted.
-const LINK_DAYS_MAX: u32 = 3_653;
 
 /// The JSON representation of a record.
 #[derive(Clone, Debug, Serialize)]
@@ -108,9 +101,17 @@ impl AdminService {
         domain: &str,
     ) -> Result<Vec<RecordDocument<T>>, ApiError> {
         let site = self.access.viewable_site(caller, domain)?.id;
-        let records = self.metadata_view.records(site).all::<T>()?;
+        let mut records = self.metadata_view.records(site).all::<T>()?;
+        if let Some(scope) = self.access.guest_scope(caller)? {
+            records.retain(|record| match T::KIND {
+                Segment::KIND => scope.segment == Some(record.id),
+                SavedFunnel::KIND => scope.shows(GuestReport::Funnels),
+                Annotation::KIND => scope.shows(GuestReport::Annotations),
+                _ => false,
+            });
+        }
         let documents = records.into_iter().map(|record| {
-            let mut document = RecordDocument::from(record);
+            let mut document = self.record_document(record);
             document.made_by = document.made_by.filter(|_| !caller.is_guest());
             document
         });
@@ -130,12 +131,13 @@ impl AdminService {
         self.metadata.read_barrier().await?;
         let (known, records) = (self.site(site)?, self.metadata_view.records(site));
         record.check_usable(id, &known, &records)?;
+        self.access.check_room_for_record(caller, site)?;
         let actor = caller.actor();
         let put = self
             .metadata
             .put_record(site, id, record, &actor, AUDIT_REASON)
             .await?;
-        Ok(put.into())
+        Ok(self.record_document(put))
     }
 
     /// Removes a record of a site.
@@ -153,74 +155,13 @@ impl AdminService {
             .await?)
     }
 
-    /// Returns a site's shared links. Requires admin permission.
-    pub fn links(&self, caller: &ApiCaller, domain: &str) -> Result<Vec<LinkDocument>, ApiError> {
-        let site = self.access.site(caller, Scope::Admin, domain)?.id;
-        let links = self.metadata_view.records(site).all::<SharedLink>()?;
-        Ok(links.into_iter().map(link_document).collect())
-    }
-
-    /// Creates a shared link. Its secret is returned only here and is not stored.
-    pub async fn add_link(
-        &self,
-        caller: &ApiCaller,
-        domain: &str,
-        link: NewSharedLink,
-    ) -> Result<(LinkDocument, String), ApiError> {
-        let site = self.access.site(caller, Scope::Admin, domain)?.id;
-        let expires = expiry(&link, self.clock.now())?;
-        let mut password_hash = None;
-        if let Some(password) = &link.password {
-            self.metadata_view.check_feature(Feature::LinkPasswords)?;
-            password_hash = Some(self.passwords.hash_new(password, &[domain]).await?);
+    /// Returns the JSON representation of a record.
+    pub fn record_document<T>(&self, stored: Stored<T>) -> RecordDocument<T> {
+        RecordDocument {
+            id: stored.id,
+            record: stored.record,
+            made_by: Some(self.creator_name(stored.made_by)),
+            made_at: api_time(stored.made_at),
         }
-        let (link, random) = SharedLink::new(link.name, expires, self.metadata.random());
-        let link = SharedLink {
-            password_hash,
-            ..link
-        };
-        let actor = caller.actor();
-        let link = self
-            .metadata
-            .put_record(site, None, link, &actor, AUDIT_REASON)
-            .await?;
-        let secret = SharedLinkRef { site, id: link.id }.secret(&random);
-        Ok((link_document(link), secret))
-    }
-}
-
-fn expiry(link: &NewSharedLink, now: UnixMillis) -> Result<Option<UnixMillis>, ApiError> {
-    match link.expires_days {
-        None => Ok(None),
-        Some(days @ 1..=LINK_DAYS_MAX) => Ok(Some(UnixMillis(now.0 + i64::from(days) * DAY_MS))),
-        Some(days) => {
-            let message = format!("a link must expire in 1 to {LINK_DAYS_MAX} days, not {days}");
-            Err(ApiError::new(ErrorKind::InvalidRequest, message))
-        }
-    }
-}
-
-impl<T> From<Stored<T>> for RecordDocument<T> {
-    fn from(recorded: Stored<T>) -> Self {
-        Self {
-            id: recorded.id,
-            record: recorded.record,
-            made_by: Some(recorded.made_by),
-            made_at: api_time(recorded.made_at),
-        }
-    }
-}
-
-fn link_document(link: Stored<SharedLink>) -> LinkDocument {
-    LinkDocument {
-        origin: RecordOrigin {
-            id: link.id,
-            made_by: Some(link.made_by),
-            made_at: api_time(link.made_at),
-        },
-        name: link.record.name,
-        expires: link.record.expires.map(api_time),
-        has_password: link.record.password_hash.is_some(),
-        url: None,
     }
 }

@@ -50,7 +50,7 @@ impl AdminService {
             site,
             vendor,
             public_id: id.to_owned(),
-            is_shared: vendor.has_local_ids() && is_in_use,
+            is_shared: is_in_use && (vendor.has_local_ids() || self.may_contest(site, vendor, id)),
         };
         let secret = new.secret.as_deref().map(str::trim);
         self.check_new_source(&source)?;
@@ -124,6 +124,22 @@ impl AdminService {
             .ok_or_else(|| ApiError::new(ErrorKind::NotFound, format!("there is no source {id}")))
     }
 
+    /// Returns true if another team has the id, and the site's team has proved its domain. The site then gets the events of its own pages.
+    fn may_contest(&self, site: SiteId, vendor: Vendor, id: &str) -> bool {
+        let (view, team) = (&self.metadata_view, self.metadata_view.team_of(site));
+        let proof = view
+            .site(site)
+            .and_then(|site| self.access.directory().proof_of(&site.domain));
+        vendor != Vendor::Ga4Property
+            && proof.is_some_and(|proof| Some(proof.record.team) == team)
+            && view
+                .cluster_records()
+                .source(vendor, id)
+                .is_some_and(|(_, first)| {
+                    view.team_of(first).is_some_and(|other| Some(other) != team)
+                })
+    }
+
     fn check_new_source(&self, source: &VendorSource) -> Result<(), ApiError> {
         source.validate()?;
         let (records, id) = (self.metadata_view.cluster_records(), &source.public_id);
@@ -182,7 +198,7 @@ impl AdminService {
         SourceDocument {
             origin: RecordOrigin {
                 id: source.id,
-                made_by: Some(source.made_by),
+                made_by: Some(self.creator_name(source.made_by)),
                 made_at: api_time(source.made_at),
             },
             vendor: api_vendor(vendor),

@@ -13,8 +13,8 @@ use ringtail_runtime::Clock;
 
 use super::{DELETIONS_MAX, ErasureService};
 use crate::{
-    ApiError, access::ApiCaller, admin::AUDIT_REASON, shared_sources::end_defaults_of_site,
-    wire::api_time,
+    ApiError, access::ApiCaller, admin::AUDIT_REASON, admin::check_proof,
+    shared_sources::end_defaults_of_site, wire::api_time,
 };
 
 /// The most sites in the list.
@@ -27,7 +27,7 @@ impl ErasureService {
         caller: &ApiCaller,
         domain: &str,
     ) -> Result<DeletedSiteDocument, ApiError> {
-        let site = self.site_to_delete(caller, domain).await?;
+        let site = self.prepare_deletion(caller, domain).await?;
         // The name is random, so that another site cannot take it and block the deletion.
         let label: String = ringtail_accounts::random_hex().chars().take(16).collect();
         let placeholder = Domain::parse(&format!("deleted-{label}.invalid"))?;
@@ -63,6 +63,10 @@ impl ErasureService {
     pub async fn restore_site(&self, caller: &ApiCaller, id: u64) -> Result<Domain, ApiError> {
         self.metadata.read_barrier().await?;
         let deleted = self.owned_deleted_site(caller, SiteId(id))?;
+        let view = self.metadata.view();
+        for name in deleted.aliases.iter().chain([&deleted.domain]) {
+            check_proof(&view, caller, view.team_of(deleted.site), name)?;
+        }
         let command = MetadataCommand::RestoreSite { site: deleted.site };
         self.metadata
             .execute(command, &caller.actor(), AUDIT_REASON)
@@ -78,7 +82,7 @@ impl ErasureService {
     ) -> Result<ErasureDocument, ApiError> {
         self.metadata.read_barrier().await?;
         let deleted = self.owned_deleted_site(caller, SiteId(id))?;
-        self.check_room_for_deletion(caller)?;
+        self.admit_deletion(caller, deleted.site).await?;
         end_defaults_of_site(&self.metadata, deleted.site, &caller.actor()).await?;
         self.begin(caller, purge_command(&deleted)).await
     }
@@ -101,7 +105,8 @@ impl ErasureService {
         };
         let mut due = self.metadata.view().deleted_sites();
         due.retain(|deleted| deleted.purged_at() <= now || has_lost_its_team(deleted.site));
-        due.truncate(DELETIONS_MAX.saturating_sub(self.open_deletions()));
+        // One deleted team can make hundreds of sites due, which must leave room for the deletions of other users.
+        due.truncate((DELETIONS_MAX / 2).saturating_sub(self.open_deletions()));
         for deleted in due {
             end_defaults_of_site(&self.metadata, deleted.site, actor).await?;
             let why = "the site can no longer be restored";

@@ -50,8 +50,10 @@ impl ImportService {
             .metadata_view
             .check_feature(Feature::EventFiles)?;
         let shares = &self.access.shares;
-        let _queued = shares.acquire(SharedResource::QueuedImportChunks, caller)?;
-        let _permit = shares.wait_for(SharedResource::ImportChunks, caller).await;
+        let _queued = shares.acquire(SharedResource::QueuedImportChunks, caller, Some(site.id))?;
+        let _permit = shares
+            .wait_for(SharedResource::ImportChunks, caller, Some(site.id))
+            .await;
         let importer = self.event_importer(&site, request).await?;
         let upload = self.open_upload(&site, request, &bytes).await?;
         let batches = EventBatches::spawn(importer, bytes, upload.file.clone(), request.last);

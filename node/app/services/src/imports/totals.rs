@@ -35,10 +35,10 @@ impl ImportService {
             .metadata_view
             .check_feature(Feature::ImportedTotals)?;
         let reader = self.export_reader(&site, parameters)?;
-        let permit = self
-            .access
-            .shares
-            .acquire(SharedResource::TotalsImports, caller)?;
+        let permit =
+            self.access
+                .shares
+                .acquire(SharedResource::TotalsImports, caller, Some(site.id))?;
         // The thread holds the permit, because it continues if the client disconnects.
         let read = spawn_blocking(move || (reader.read(&file), permit));
         let (export, _permit) = read.await.map_err(ApiError::internal)?;

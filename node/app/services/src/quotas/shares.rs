@@ -1,12 +1,12 @@
-//! Each site's share of the resources that all callers of a node compete for.
+//! Each tenant's share of the resources that all callers of a node compete for.
 
 use std::{collections::HashMap, pin::pin, sync::Arc};
 
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use ringtail_gateway::{Rate, RateBucket};
-use ringtail_metadata::{ERASURES_MAX, KeyId, MetadataView};
-use ringtail_proto::{ErrorKind, Quota, SiteId, UnixMillis};
+use ringtail_metadata::{ERASURES_MAX, MetadataView};
+use ringtail_proto::{ErrorKind, Quota, SiteId, Tenant, UnixMillis};
 use tokio::sync::Notify;
 
 use crate::{
@@ -14,10 +14,10 @@ use crate::{
     error::ApiError,
 };
 
-/// The number of sites whose rate of changes is tracked. An evicted site starts with a full burst.
-const CHANGING_SITES_MAX: usize = 10_000;
+/// The number of tenants whose rate of changes is tracked. An evicted one starts with a full burst.
+const CHANGING_TENANTS_MAX: usize = 10_000;
 
-/// A resource of which each site gets a share.
+/// A resource of which each tenant gets a share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum SharedResource {
     /// Subscriptions and exports.
@@ -40,6 +40,12 @@ pub enum SharedResource {
     SignInLinks,
     /// Unfinished erasures.
     Erasures,
+    /// Running reports and analyses.
+    Reports,
+    /// Reports and analyses that wait or are running.
+    QueuedReports,
+    /// New passwords of shared links. All new passwords wait in one line to be rated.
+    LinkPasswords,
 }
 
 struct ResourceLimits {
@@ -47,7 +53,9 @@ struct ResourceLimits {
     total: usize,
     /// The share of a key for all sites, or 0 for no limit.
     per_key: u32,
-    per_site: fn(&Quota) -> u32,
+    /// The name of the limit in the quota.
+    setting: &'static str,
+    per_tenant: fn(&Quota) -> u32,
     rejection: ErrorKind,
 }
 
@@ -55,29 +63,23 @@ impl SharedResource {
     #[rustfmt::skip]
     fn limits(self) -> ResourceLimits {
         use ErrorKind::{Overloaded, RateLimited};
-        let limits = |name, total, per_key, per_site, rejection| ResourceLimits { name, total, per_key, per_site, rejection };
+        let limits = |name, total, per_key, setting, per_tenant, rejection| ResourceLimits { name, total, per_key, setting, per_tenant, rejection };
         match self {
-            Self::Subscriptions => limits("subscriptions and exports", 32, 8, |it| it.subscriptions, Overloaded),
-            Self::RealtimeStreams => limits("open streams", 2_000, 0, |it| it.realtime_streams, Overloaded),
-            Self::SqlConnections => limits("connections", 512, 64, |it| it.sql_connections, Overloaded),
-            Self::SqlStatements => limits("running statements", 32, 8, |it| it.sql_statements, Overloaded),
-            Self::QueuedSqlStatements => limits("running or queued statements", 4_096, 128, |it| it.sql_statements.saturating_mul(16), Overloaded),
-            Self::ImportChunks => limits("import chunks", 8, 0, |it| it.import_chunks, Overloaded),
-            Self::QueuedImportChunks => limits("queued import chunks", 64, 0, |it| it.import_chunks.saturating_mul(4), Overloaded),
-            Self::TotalsImports => limits("imports of totals", 2, 0, |_| 1, Overloaded),
-            Self::SignInLinks => limits("unused sign-in links", 1_000, 0, |it| it.sign_in_links, RateLimited),
-            Self::Erasures => limits("unfinished erasures", ERASURES_MAX, 0, |it| it.erasures, RateLimited),
+            Self::Subscriptions => limits("subscriptions and exports", 32, 8, "subscriptions", |it| it.subscriptions, Overloaded),
+            Self::RealtimeStreams => limits("open streams", 2_000, 0, "realtime_streams", |it| it.realtime_streams, Overloaded),
+            Self::SqlConnections => limits("connections", 512, 64, "sql_connections", |it| it.sql_connections, Overloaded),
+            Self::SqlStatements => limits("running statements", 32, 8, "sql_statements", |it| it.sql_statements, Overloaded),
+            Self::QueuedSqlStatements => limits("running or queued statements", 4_096, 128, "sql_statements", |it| it.sql_statements.saturating_mul(16), Overloaded),
+            Self::ImportChunks => limits("import chunks", 8, 0, "import_chunks", |it| it.import_chunks, Overloaded),
+            Self::QueuedImportChunks => limits("queued import chunks", 64, 0, "import_chunks", |it| it.import_chunks.saturating_mul(4), Overloaded),
+            Self::TotalsImports => limits("imports of totals", 2, 0, "import_chunks", |_| 1, Overloaded),
+            Self::SignInLinks => limits("unused sign-in links", 1_000, 0, "sign_in_links", |it| it.sign_in_links, RateLimited),
+            Self::Erasures => limits("unfinished erasures", ERASURES_MAX, 0, "erasures", |it| it.erasures, RateLimited),
+            Self::Reports => limits("running reports", usize::MAX, 0, "reports", |it| it.reports, RateLimited),
+            Self::QueuedReports => limits("running or queued reports", usize::MAX, 0, "reports", |it| it.reports.saturating_mul(8), RateLimited),
+            Self::LinkPasswords => limits("new passwords", usize::MAX, 0, "changes_per_minute", |_| 1, RateLimited),
         }
     }
-}
-
-/// The holder of a share. All keys and links of a site share one, so that adding keys gains nothing.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Tenant {
-    Site(SiteId),
-    Key(KeyId),
-    /// A user has the share of one site with the default quota.
-    User(u64),
 }
 
 /// An amount of a resource: one tenant's part, and the total.
@@ -113,17 +115,18 @@ impl Shares {
         Self {
             metadata_view,
             holdings: Arc::default(),
-            changes: Cache::new(CHANGING_SITES_MAX),
+            changes: Cache::new(CHANGING_TENANTS_MAX),
         }
     }
 
-    /// Takes one unit of a resource. Fails if the caller's share or the resource is used up.
+    /// Takes one unit of a resource, for a request about `site`. Fails if the tenant's share or the resource is used up.
     pub fn acquire(
         &self,
         resource: SharedResource,
         caller: &ApiCaller,
+        site: Option<SiteId>,
     ) -> Result<SharePermit, ApiError> {
-        self.acquire_with_existing_use(resource, caller, ResourceUse::default())
+        self.acquire_with_existing_use(resource, caller, site, ResourceUse::default())
     }
 
     /// Like [`Self::acquire`], for a resource of which `stored` is already in use without permits.
@@ -131,72 +134,81 @@ impl Shares {
         &self,
         resource: SharedResource,
         caller: &ApiCaller,
+        site: Option<SiteId>,
         stored: ResourceUse,
     ) -> Result<SharePermit, ApiError> {
-        let (tenant, share) = self.share(resource, caller);
+        let (tenant, share) = self.share(resource, caller, site);
         let permit = self.holdings.acquire(resource, tenant, share, stored);
         permit.inspect_err(|_| count_rejection(resource.limits().name))
     }
 
     /// Waits until the caller can take one unit of a resource.
-    pub async fn wait_for(&self, resource: SharedResource, caller: &ApiCaller) -> SharePermit {
-        let (tenant, share) = self.share(resource, caller);
+    pub async fn wait_for(
+        &self,
+        resource: SharedResource,
+        caller: &ApiCaller,
+        site: Option<SiteId>,
+    ) -> SharePermit {
+        let (tenant, share) = self.share(resource, caller, site);
         self.holdings.wait_for(resource, tenant, share).await
     }
 
-    /// Counts an administrative change. Fails if the caller's site makes them too fast.
-    pub(crate) fn count_change(&self, caller: &ApiCaller, now: UnixMillis) -> Result<(), ApiError> {
+    /// Counts an administrative change. Fails if the tenant makes them too fast.
+    pub(crate) fn count_change(
+        &self,
+        caller: &ApiCaller,
+        site: Option<SiteId>,
+        now: UnixMillis,
+    ) -> Result<(), ApiError> {
         if caller.sites() == CallerSites::All {
             return Ok(());
         }
-        let events = self
+        let (tenant, quota) = self
             .metadata_view
-            .quota(caller.only_site())
-            .changes_per_minute;
+            .share(self.payer(caller, site), "changes_per_minute");
+        let events = quota.changes_per_minute;
         let rate = Rate {
             period_ms: 60_000,
             ..Rate::per_second(events)
         };
         let bucket = self
             .changes
-            .get_or_insert_with(&Tenant::of(caller), || Ok::<_, ApiError>(Arc::default()))?;
+            .get_or_insert_with(&tenant, || Ok::<_, ApiError>(Arc::default()))?;
         bucket.take(rate, now, 1).map_err(|wait_ms| {
             count_rejection("changes");
             let message = format!(
                 "the {} exceeds its quota of {events} changes per minute; retry in {wait_ms} ms",
-                Tenant::of(caller).noun()
+                tenant.noun()
             );
             ApiError::new(ErrorKind::RateLimited, message)
         })
     }
 
-    fn share(&self, resource: SharedResource, caller: &ApiCaller) -> (Tenant, u32) {
+    fn share(
+        &self,
+        resource: SharedResource,
+        caller: &ApiCaller,
+        site: Option<SiteId>,
+    ) -> (Tenant, u32) {
         let limits = resource.limits();
-        match Tenant::of(caller) {
-            tenant @ Tenant::Key(_) => (tenant, limits.per_key),
-            tenant => (
-                tenant,
-                (limits.per_site)(&self.metadata_view.quota(caller.only_site())),
-            ),
+        match self
+            .metadata_view
+            .share(self.payer(caller, site), limits.setting)
+        {
+            (tenant @ Tenant::Key(_), _) => (tenant, limits.per_key),
+            (tenant, quota) => (tenant, (limits.per_tenant)(&quota)),
         }
     }
-}
 
-impl Tenant {
-    fn of(caller: &ApiCaller) -> Self {
+    /// Returns the narrowest tenant to which a request is charged. Further keys, links or members gain a team nothing.
+    fn payer(&self, caller: &ApiCaller, site: Option<SiteId>) -> Tenant {
         match caller {
-            ApiCaller::Key(key) => key.site.map_or(Self::Key(key.id), Self::Site),
-            ApiCaller::Account(account) => Self::User(account.user),
-            ApiCaller::Link(link) => Self::Site(link.site),
-            ApiCaller::Public(site) => Self::Site(*site),
-        }
-    }
-
-    const fn noun(self) -> &'static str {
-        match self {
-            Self::Site(_) => "site",
-            Self::Key(_) => "key",
-            Self::User(_) => "user",
+            ApiCaller::Key(key) => key.site.map_or(Tenant::Key(key.id.0), Tenant::Site),
+            ApiCaller::Account(account) => site
+                .filter(|site| self.metadata_view.team_of(*site).is_some() && !caller.is_operator())
+                .map_or(Tenant::User(account.user), Tenant::Site),
+            ApiCaller::Link(link) => Tenant::Site(link.site),
+            ApiCaller::Public(site) => Tenant::Site(*site),
         }
     }
 }
@@ -222,14 +234,18 @@ impl Holdings {
         let mut counts = self.counts.lock();
         let held = |tenant| counts.get(&(resource, tenant)).copied().unwrap_or_default();
         let (own, total) = (stored.own + held(Some(tenant)), stored.total + held(None));
-        let is_site = !matches!(tenant, Tenant::Key(_));
+        let has_quota = !matches!(tenant, Tenant::Key(_));
         if share > 0 && own >= share as usize {
             let holder = tenant.noun();
             let message = format!("this {holder} already has {share} {name}, which is its quota");
             return Err(ApiError::new(rejection, message));
         }
-        // The last quarter is reserved for sites that hold nothing, so that a few sites cannot lock out all others.
-        let reserved = if is_site && own > 0 { total_max / 4 } else { 0 };
+        // The last quarter is reserved for tenants that hold nothing, so that a few cannot lock out all others.
+        let reserved = if has_quota && own > 0 {
+            total_max / 4
+        } else {
+            0
+        };
         if total + reserved >= total_max {
             let message = format!("there are already {total} {name} in total; retry later");
             return Err(ApiError::new(rejection, message));
@@ -267,7 +283,7 @@ impl Holdings {
         self: &Arc<Self>,
         resource: SharedResource,
     ) -> Result<SharePermit, ApiError> {
-        self.acquire(resource, Tenant::Key(KeyId(1)), 0, ResourceUse::default())
+        self.acquire(resource, Tenant::Key(1), 0, ResourceUse::default())
     }
 }
 

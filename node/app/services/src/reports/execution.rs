@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The time limit for a report, local or remote.
-const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Which replicas may serve a read, and whether they may merge late events for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -33,22 +33,22 @@ impl<T: Notification> RecordRound<'_, T> {
         let (record, source) = (&self.owner.record, &self.source);
         let mut next = self.outbox.clone();
         let now = UnixMillis(source.now.as_millisecond());
-        let quota = self
-            .sender
-            .options
-            .metadata
-            .view()
-            .quota(Some(source.site.id));
-        if record.muted().is_muted_at(now) || source.site.is_paused || quota.suspended {
+        let policy = &self.sender.options.recipients;
+        if record.muted().is_muted_at(now)
+            || source.site.is_paused
+            || policy.is_silenced(source.site.id)
+        {
             record.skip(source, &mut next)?;
             deliveries::cancel_others(&mut next, &[]);
             return Ok(next);
         }
         let webhook = record.webhook().map(|_| Delivery::WEBHOOK.to_owned());
-        let recipients: Vec<String> = webhook
-            .into_iter()
-            .chain(record.mail().iter().cloned())
-            .collect();
+        let mut recipients = Vec::from_iter(webhook);
+        for address in record.mail() {
+            if policy.admit(&source.site, address).await {
+                recipients.push(address.clone());
+            }
+        }
         let _permit = self.sender.evaluations.acquire().await;
         match record
             .evaluate(source, &self.sender.options.forecaster, &mut next)
@@ -88,7 +88,11 @@ impl<T: Notification> RecordRound<'_, T> {
         for (delivery_index, delivery) in notice.deliveries.iter().enumerate() {
             let now = self.now()?;
             if !deliveries::is_due(&self.outbox, notice_index, delivery, now)
-                || !transport.try_count_attempt(self.source.site.id, now)
+                || !transport.try_count_attempt(
+                    &self.sender.options.metadata.view(),
+                    self.source.site.id,
+                    now,
+                )
             {
                 continue;
             }

@@ -15,7 +15,7 @@ use ringtail_checkpoint::{
 };
 use ringtail_proto::{
     CurrencyCode, Event, ExchangeRate, Generation, GroupId, LogIndex, RateTable, RowWrite,
-    SiteGeneration, SiteId, UnixMillis,
+    SiteGeneration, SiteId, Tenant, UnixMillis,
     stored::{BatchWriter, Goal, SiteCommand, SiteSettings, goal::Condition, site_command::Change},
 };
 use ringtail_query::{
@@ -87,6 +87,7 @@ impl StoredSite {
                     rates: Arc::new(NoRates),
                 }),
                 id: site,
+                tenant: Tenant::Site(site),
                 domain: "shop.example".to_owned(),
                 timezone: "UTC".to_owned(),
                 generation: id.generation,

@@ -20,8 +20,8 @@ use ringtail_analytics::{
 use ringtail_api_model::AnalysisKind;
 use ringtail_proto::{
     Acquisition, ClientInfo, CurrencyCode, Event, EventExtras, EventFlags, EventId, Generation,
-    Geo, LogIndex, Revenue, RowReadError, RowReader, RowWrite, SiteId, SiteRow, Text, UnixMillis,
-    VisitorId,
+    Geo, LogIndex, Revenue, RowReadError, RowReader, RowWrite, SiteId, SiteRow, Tenant, Text,
+    UnixMillis, VisitorId,
     stored::{
         BatchWriter, Goal, SiteCommand, SiteSettings, ZoneTransition, goal::Condition,
         site_command::Change,
@@ -274,6 +274,7 @@ impl TestSite {
             info: SiteInfo {
                 currency: None,
                 id: SiteId(7),
+                tenant: Tenant::Site(SiteId(7)),
                 domain: "example.com".to_owned(),
                 timezone: timezone.to_owned(),
                 generation: Generation(0),

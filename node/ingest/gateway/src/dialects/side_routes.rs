@@ -90,7 +90,8 @@ fn segment_settings(request: &HttpRequest) -> HttpResponse {
     let name = host.rsplit_once(':').map_or(host, |(name, _)| name);
     let is_local = matches!(name, "localhost" | "127.0.0.1" | "[::1]");
     let is_secure = connection.scheme() == "https" || (is_secure_page && !is_local);
-    let api_host = format!("{host}/v1");
+    let prefix = header_str(request, "x-forwarded-prefix").unwrap_or_default();
+    let api_host = format!("{host}{prefix}/v1");
     let is_page = request.headers().contains_key(header::ORIGIN)
         || header_str(request, header::USER_AGENT)
             .is_some_and(|agent| agent.starts_with("Mozilla/"));

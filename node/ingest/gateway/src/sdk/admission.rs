@@ -102,7 +102,9 @@ impl Gateway {
                 .or_else(|| site_of_key(secret))
                 .or_else(|| site_of_key(authorization(context, "bearer")))
         };
-        let sender = vendor.has_local_ids().then(sender).flatten();
+        let sender = (vendor.has_local_ids() || !secret.is_empty())
+            .then(sender)
+            .flatten();
         let host = Some(host_of(credential.url.raw())).filter(|host| !host.is_empty());
         let host = truncate(host.unwrap_or(host_of(context.origin)), TOKEN_BYTES_MAX);
         // Ids are tried first. Otherwise a site could take another site's events by using its public id as a secret.

@@ -40,7 +40,7 @@ impl<S> AuthorizedService<S> {
             .authorize(&caller, policy, &RequestTarget::default())?;
         // As over HTTP, reading and revoking do not count as changes.
         if policy.is_administrative() && !path.contains("/List") && !path.ends_with("/RevokeKey") {
-            self.access.count_change(&caller)?;
+            self.access.count_change(&caller, None)?;
         }
         Ok(caller)
     }

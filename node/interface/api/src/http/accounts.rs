@@ -2,7 +2,7 @@
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use ringtail_api_model::{
-    AccountLinkToken, AccountLinkUse, AccountPatch, EmailLinkRequest, PasswordChange,
+    AccountLinkToken, AccountLinkUse, AccountPatch, EmailChange, EmailLinkRequest, PasswordChange,
     Reauthentication, RemovedRecord, TotpCode,
 };
 use ringtail_services::{access::ApiCaller, accounts::AccountService};
@@ -52,6 +52,9 @@ pub(super) async fn use_link(
     body: web::Json<AccountLinkUse>,
 ) -> Response {
     let (result, cookie) = accounts.use_link(&body, &origin(&request)?).await?;
+    let Some(cookie) = cookie else {
+        return Ok(HttpResponse::Ok().json(result));
+    };
     Ok(replace_session(HttpResponse::Ok(), &request, &cookie)
         .await?
         .json(result))
@@ -99,6 +102,18 @@ pub(super) async fn change_password(
             .await?
             .finish(),
     )
+}
+
+pub(super) async fn change_email(
+    accounts: Accounts,
+    caller: Caller,
+    request: HttpRequest,
+    body: web::Json<EmailChange>,
+) -> Response {
+    accounts
+        .request_email_change(&caller, body.into_inner(), &origin(&request)?)
+        .await?;
+    Ok(HttpResponse::Accepted().finish())
 }
 
 pub(super) async fn start_totp(

@@ -2,6 +2,7 @@
 
 mod page;
 mod plausible;
+mod prefix;
 mod variant;
 
 use actix_web::{
@@ -13,6 +14,7 @@ use ringtail_proto::ErrorKind;
 use ringtail_services::ApiError;
 use ringtail_tracker::{MATOMO_SCRIPT, Tracker, UMAMI_SCRIPT};
 
+use super::session::base_path;
 use variant::AssetVariant;
 
 /// The cache lifetime of the tracker scripts, in seconds.
@@ -32,7 +34,7 @@ pub(super) async fn script(request: HttpRequest, name: web::Path<String>) -> Htt
         name if ringtail_tracker::is_tracker_file(name) => AssetVariant::embedded::<Tracker>(name),
         name => plausible::script(name),
     };
-    script_response(variants, &request)
+    script_response(prefix::script(variants, base_path(&request)), &request)
 }
 
 pub(super) async fn matomo_script(request: HttpRequest) -> HttpResponse {
@@ -99,7 +101,10 @@ fn respond(request: &HttpRequest, path: &str) -> Option<HttpResponse> {
         "no-cache"
     };
     let content_type = ringtail_dashboard::content_type(path)?;
-    let variants = AssetVariant::embedded::<Dashboard>(path);
+    let mut variants = AssetVariant::embedded::<Dashboard>(path);
+    if path == ringtail_dashboard::INDEX {
+        variants = prefix::page(variants, base_path(request));
+    }
     AssetVariant::respond(
         variants,
         request,

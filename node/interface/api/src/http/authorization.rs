@@ -13,7 +13,7 @@ use ringtail_services::{
     access::{AccessControl, ApiCaller, RequestTarget},
 };
 
-use super::{Credential, credential, error::error_response, service};
+use super::{Credential, credential, error::error_response, header_key, service};
 
 /// The content type that `curl -d` sends.
 const FORM: &str = "application/x-www-form-urlencoded";
@@ -49,9 +49,10 @@ async fn authorized_caller(route: ApiRoute, request: &HttpRequest) -> Result<Api
         Credential::Header(secret) => access.authenticate(&secret)?,
         Credential::Cookie(value) => access.authenticate_cookie(&value).await?,
     };
-    access.authorize(&caller, route.policy(), &request_target(request)?)?;
+    let target = request_target(request)?;
+    access.authorize(&caller, route.policy(), &target)?;
     if counts_as_change(route) {
-        access.count_change(&caller)?;
+        access.count_change(&caller, target.domain.as_deref())?;
     }
     Ok(caller)
 }
@@ -62,10 +63,12 @@ pub(super) fn request_target(request: &HttpRequest) -> Result<RequestTarget, Api
 }
 
 fn counts_as_change(route: ApiRoute) -> bool {
-    // A leaked key or session must not be able to prevent its own revocation by using up the rate.
+    // A leaked key, a session or a member must not be able to prevent its own revocation by using up the rate.
     let is_revocation = matches!(
         route,
         ApiRoute::RevokeKey
+            | ApiRoute::RemoveTeamMember
+            | ApiRoute::RemoveSiteMember
             | ApiRoute::RevokeAccountSession
             | ApiRoute::RevokeOtherSessions
             | ApiRoute::ChangePassword
@@ -75,13 +78,10 @@ fn counts_as_change(route: ApiRoute) -> bool {
 
 /// Treats the body as JSON if the client sent a key and either no content type or the form type.
 ///
-/// Requests with a cookie must still declare JSON. An HTML form on another site cannot do that, and it cannot set
-/// `Authorization` either.
+/// Requests with a cookie must still declare JSON. An HTML form on another site cannot do that, and it cannot send
+/// a key either.
 fn default_to_json(headers: &mut HeaderMap) {
-    // `credential` falls back to the cookie if the header is not text.
-    let has_key = headers
-        .get(header::AUTHORIZATION)
-        .is_some_and(|value| value.to_str().is_ok());
+    let has_key = header_key(headers).is_ok();
     let content_type = headers.get(header::CONTENT_TYPE);
     if has_key && content_type.is_none_or(|value| value.as_bytes().starts_with(FORM.as_bytes())) {
         headers.insert(

@@ -14,8 +14,9 @@ use ringtail_notify::{OutgoingNotice, SigningKey};
 use ringtail_services::{
     ApiError,
     access::ApiCaller,
+    accounts::AccountService,
     admin::{AUDIT_REASON, AdminService, RecordDocument},
-    forecast::{ForecastService, source},
+    forecast::{ForecastService, limit_to_scope, source},
     reports::ReportService,
 };
 use serde::Deserialize;
@@ -76,13 +77,16 @@ async fn forecast(
     admin: web::Data<AdminService>,
     caller: web::ReqData<ApiCaller>,
     request: HttpRequest,
-    body: web::Json<ForecastRequest>,
+    mut body: web::Json<ForecastRequest>,
 ) -> Result<HttpResponse, HttpError> {
     let source = source(
         &reports,
         &admin,
         admin.access.viewable_site(&caller, &body.site_id)?,
     )?;
+    if let Some(scope) = admin.access.guest_scope(&caller)? {
+        limit_to_scope(&scope, &mut body)?;
+    }
     let response = async {
         Ok(forecast_service
             .forecaster
@@ -93,6 +97,7 @@ async fn forecast(
 }
 
 async fn list<T: Notification>(
+    accounts: web::Data<AccountService>,
     admin: web::Data<AdminService>,
     caller: web::ReqData<ApiCaller>,
     path: web::Path<RecordPath>,
@@ -100,7 +105,7 @@ async fn list<T: Notification>(
     let site = admin.access.site(&caller, Scope::Admin, &path.domain)?;
     let records = admin.metadata_view.records(site.id).all::<T>()?.into_iter();
     let documents: Result<Vec<Value>, ApiError> = records
-        .map(|record| document(&admin, &site, record))
+        .map(|record| document(&admin, &accounts, &site, record))
         .collect();
     Ok(HttpResponse::Ok().json(Map::from_iter([(
         format!("{}s", T::KIND),
@@ -110,6 +115,7 @@ async fn list<T: Notification>(
 
 /// Adds a record, or replaces the one with the given ID.
 async fn put<T: Notification>(
+    accounts: web::Data<AccountService>,
     forecast_service: web::Data<ForecastService>,
     reports: web::Data<ReportService>,
     admin: web::Data<AdminService>,
@@ -123,6 +129,7 @@ async fn put<T: Notification>(
         record.into_inner(),
     );
     forecast_service.transport.check(&record)?;
+    admin.access.check_room_for_record(&caller, site.id)?;
     // The record may refer to a goal or segment that was just created on another node.
     admin.metadata.read_barrier().await?;
     admin.metadata_view.check_feature(record.feature())?;
@@ -139,11 +146,12 @@ async fn put<T: Notification>(
         Some(_) => HttpResponse::Ok(),
         None => HttpResponse::Created(),
     };
-    Ok(response.json(document(&admin, &site, put)?))
+    Ok(response.json(document(&admin, &accounts, &site, put)?))
 }
 
 /// Mutes or unmutes a record without validating it, so that a broken record can also be muted.
 async fn mute<T: Notification>(
+    accounts: web::Data<AccountService>,
     admin: web::Data<AdminService>,
     caller: web::ReqData<ApiCaller>,
     path: web::Path<RecordPath>,
@@ -156,7 +164,7 @@ async fn mute<T: Notification>(
         .metadata
         .update_record(site.id, id, change, &caller.actor(), AUDIT_REASON)
         .await?;
-    Ok(HttpResponse::Ok().json(document(&admin, &site, put)?))
+    Ok(HttpResponse::Ok().json(document(&admin, &accounts, &site, put)?))
 }
 
 async fn send_test(
@@ -176,7 +184,10 @@ async fn send_test(
         notice: &test_notice(site.id, &alert, admin.clock.now())?,
         key: key.as_ref(),
     };
-    let error = forecast_service.transport.send_test(&outgoing).await?;
+    let error = forecast_service
+        .transport
+        .send_test(&admin.metadata_view, &outgoing)
+        .await?;
     Ok(HttpResponse::Ok().json(WebhookTestResult {
         is_sent: error.is_none(),
         error,
@@ -186,14 +197,15 @@ async fn send_test(
 /// Returns a record as JSON, with its state and notification history.
 fn document<T: Notification>(
     admin: &AdminService,
+    accounts: &AccountService,
     site: &Site,
     record: Stored<T>,
 ) -> Result<Value, ApiError> {
     let outbox = admin.metadata_view.records(site.id).outbox(record.id)?;
-    let is_suspended = admin.metadata_view.quota(Some(site.id)).suspended;
+
     let state = match record.record.muted().is_muted_at(admin.clock.now()) {
         true => NotifierState::Muted,
-        false if site.is_paused || is_suspended => NotifierState::Paused,
+        false if site.is_paused || !accounts.may_notify(site.id) => NotifierState::Paused,
         false if outbox.is_firing => NotifierState::Firing,
         false => NotifierState::Ok,
     };
@@ -225,11 +237,18 @@ fn document<T: Notification>(
         covered_until: outbox.covered_until.map(|time| time.to_string()),
         problem: outbox.problem.clone(),
         notices: notifications.collect(),
+        unconfirmed: record
+            .record
+            .mail()
+            .iter()
+            .filter(|address| !accounts.may_receive(site.id, address))
+            .cloned()
+            .collect(),
     };
     let key = SigningKey::load(&admin.metadata_view)?.filter(|_| record.record.webhook().is_some());
     Ok(json!(RecordWithActivity {
         webhook_secret: key.map(|key| key.webhook_secret(site.id, &record).expose()),
-        record: record.into(),
+        record: admin.record_document(record),
         activity
     }))
 }

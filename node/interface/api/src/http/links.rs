@@ -1,10 +1,10 @@
 //! The routes under `/api/v1/sites/DOMAIN/links`, which manage shared links to a site's dashboard.
 
 use actix_web::{HttpRequest, HttpResponse, http::header, web};
-use ringtail_api_model::{LinkList, NewSharedLink};
+use ringtail_api_model::{GuestScope, LinkList, NewSharedLink};
 use ringtail_services::{access::ApiCaller, admin::AdminService};
 
-use super::{HttpError, session::base_url};
+use super::{HttpError, records::record_id, session::base_url};
 
 pub(super) async fn list(
     admin: web::Data<AdminService>,
@@ -31,4 +31,18 @@ pub(super) async fn add(
     Ok(HttpResponse::Created()
         .insert_header((header::CACHE_CONTROL, "no-store"))
         .json(link))
+}
+
+pub(super) async fn change_scope(
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
+    path: web::Path<(String, String)>,
+    scope: web::Json<GuestScope>,
+) -> Result<HttpResponse, HttpError> {
+    let (domain, id) = &*path;
+    Ok(HttpResponse::Ok().json(
+        admin
+            .change_link_scope(&caller, domain, record_id(id)?, &scope)
+            .await?,
+    ))
 }

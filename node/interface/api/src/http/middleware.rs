@@ -1,4 +1,6 @@
-//! Middleware: HEAD support, compression of long text responses, and handlers that outlive their connection.
+//! Middleware: reverse proxies, HEAD support, compression of long texts, and handlers that outlive their connection.
+
+mod proxy;
 
 use std::{convert::Infallible, pin::Pin, thread};
 
@@ -31,6 +33,8 @@ where
     S: Service<ServiceRequest, Response = ServiceResponse<B>, Error = Error>,
     B: MessageBody + 'static,
 {
+    proxy::strip_base_path(&mut request);
+    let ignores_cookies = proxy::apply_key_header(&mut request);
     let is_head = request.method() == Method::HEAD;
     // The gateway handles HEAD for the pixel itself, because a GET would count as an event.
     if is_head && !ringtail_gateway::collect_paths().any(|path| path == request.path()) {
@@ -38,7 +42,10 @@ where
     }
     let pending = service.call(request);
     async move {
-        let response = pending.await?.map_into_boxed_body();
+        let mut response = pending.await?.map_into_boxed_body();
+        if ignores_cookies {
+            response.headers_mut().remove(header::SET_COOKIE);
+        }
         // The server omits the body for HEAD, but it would still wait for a stream to end.
         if is_head && response.response().body().size() == BodySize::Stream {
             let empty = futures::stream::empty::<Result<Bytes, Infallible>>();

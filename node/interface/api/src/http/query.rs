@@ -119,6 +119,7 @@ pub(super) async fn current_visitors(
     response
         .content_type("text/event-stream")
         .insert_header((header::CACHE_CONTROL, "no-cache"))
+        .insert_header(("x-accel-buffering", "no"))
         // A compressing proxy would buffer the events.
         .insert_header((header::CONTENT_ENCODING, "identity"));
     Ok(response.streaming(events))

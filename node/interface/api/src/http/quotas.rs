@@ -15,7 +15,7 @@ pub(super) async fn show(
     caller: web::ReqData<ApiCaller>,
     path: web::Path<RequestTarget>,
 ) -> Result<HttpResponse, HttpError> {
-    Ok(HttpResponse::Ok().json(quotas.quota(&caller, path.domain.as_deref())?))
+    Ok(HttpResponse::Ok().json(quotas.quota(&caller, &path)?))
 }
 
 /// Changes a quota. The body is read as a map, because a null value differs from a missing one.
@@ -25,7 +25,7 @@ pub(super) async fn change(
     path: web::Path<RequestTarget>,
     patch: web::Json<Map<String, Value>>,
 ) -> Result<HttpResponse, HttpError> {
-    let changed = quotas.change_quota(&caller, path.domain.as_deref(), &patch);
+    let changed = quotas.change_quota(&caller, &path, &patch);
     Ok(HttpResponse::Ok().json(changed.await?))
 }
 
@@ -35,4 +35,12 @@ pub(super) async fn usage(
     parameters: web::Query<UsageParameters>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(quotas.usage(&caller, &parameters).await?))
+}
+
+pub(super) async fn team_usage(
+    quotas: web::Data<QuotaService>,
+    caller: web::ReqData<ApiCaller>,
+    team: web::Path<u64>,
+) -> Result<HttpResponse, HttpError> {
+    Ok(HttpResponse::Ok().json(quotas.team_usage(&caller, *team).await?))
 }

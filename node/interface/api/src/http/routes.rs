@@ -180,9 +180,14 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::ListDeletedSites => web::to(erasures::deleted_sites),
         ApiRoute::RestoreSite => web::to(erasures::restore_site),
         ApiRoute::PurgeSite => web::to(erasures::purge_site),
-        ApiRoute::GetDefaultQuota | ApiRoute::GetQuota => web::to(quotas::show),
-        ApiRoute::ChangeDefaultQuota | ApiRoute::ChangeQuota => web::to(quotas::change),
+        ApiRoute::GetDefaultQuota | ApiRoute::GetQuota | ApiRoute::GetTeamQuota => {
+            web::to(quotas::show)
+        }
+        ApiRoute::ChangeDefaultQuota | ApiRoute::ChangeQuota | ApiRoute::ChangeTeamQuota => {
+            web::to(quotas::change)
+        }
         ApiRoute::GetUsage => web::to(quotas::usage),
+        ApiRoute::GetTeamUsage => web::to(quotas::team_usage),
         ApiRoute::GetRates => web::to(rates::status),
         ApiRoute::LoadRates => web::to(rates::load),
         ApiRoute::ListGoals => web::to(sites::goals),
@@ -205,6 +210,7 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::RevokeKey => web::to(keys::revoke),
         ApiRoute::ListLinks => web::to(links::list),
         ApiRoute::AddLink => web::to(links::add),
+        ApiRoute::ChangeLinkScope => web::to(links::change_scope),
         ApiRoute::RemoveLink => web::to(records::remove::<SharedLink>),
         ApiRoute::AddSignInLink => web::to(sign_in::create_link),
         ApiRoute::SignIn => web::to(sign_in::exchange),
@@ -217,6 +223,8 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::FinishDomainClaim => web::to(sites::finish_claim),
         ApiRoute::GetSignInOptions => web::to(accounts::options),
         ApiRoute::StartSso => web::to(sso::start),
+        ApiRoute::StartInvitedSso => web::to(sso::start_invited),
+        ApiRoute::LinkSso => web::to(sso::start_linking),
         ApiRoute::FinishSso => web::to(sso::finish),
         ApiRoute::SignUp => web::to(accounts::sign_up),
         ApiRoute::RequestPasswordReset => web::to(accounts::request_reset),
@@ -226,6 +234,7 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::ChangeAccount => web::to(accounts::change),
         ApiRoute::DeleteAccount => web::to(accounts::delete),
         ApiRoute::ChangePassword => web::to(accounts::change_password),
+        ApiRoute::ChangeEmail => web::to(accounts::change_email),
         ApiRoute::StartTotp => web::to(accounts::start_totp),
         ApiRoute::EnableTotp => web::to(accounts::enable_totp),
         ApiRoute::DisableTotp => web::to(accounts::disable_totp),
@@ -248,6 +257,10 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::AddTeamMember | ApiRoute::AddSiteMember => web::to(teams::add_member),
         ApiRoute::ChangeTeamMember | ApiRoute::ChangeSiteMember => web::to(teams::change_member),
         ApiRoute::RemoveTeamMember | ApiRoute::RemoveSiteMember => web::to(teams::remove_member),
+        ApiRoute::ListTeamMemberHoldings | ApiRoute::ListSiteMemberHoldings => {
+            web::to(teams::member_holdings)
+        }
+        ApiRoute::ListTransferHoldings => web::to(teams::transfer_holdings),
         ApiRoute::LeaveTeam | ApiRoute::LeaveSite => web::to(teams::leave),
         ApiRoute::ListTeamInvitations | ApiRoute::ListSiteInvitations => {
             web::to(teams::invitations)

@@ -56,6 +56,7 @@ pub(super) async fn show(
             site: site.map(|site| site.domain.to_string()),
             features: forecast_service.features(),
             user: accounts.own_document(&caller),
+            guest_scope: access.guest_scope(&caller)?,
         }))
 }
 
@@ -153,12 +154,17 @@ fn unchecked_secret(request: &HttpRequest) -> Result<Option<String>, ApiError> {
 }
 
 pub(super) fn cookie_value<'a>(request: &'a HttpRequest, name: &str) -> Option<&'a str> {
-    let cookies = request.headers().get_all(header::COOKIE);
-    cookies
+    cookies(request).find_map(|(found, value)| (found == name).then_some(value))
+}
+
+/// Returns the names and values of all cookies.
+pub(super) fn cookies(request: &HttpRequest) -> impl Iterator<Item = (&str, &str)> {
+    request
+        .headers()
+        .get_all(header::COOKIE)
         .filter_map(|cookies| cookies.to_str().ok())
         .flat_map(|cookies| cookies.split(';'))
         .filter_map(|cookie| cookie.trim().split_once('='))
-        .find_map(|(found, value)| (found == name).then_some(value))
 }
 
 /// Returns a cookie name that is specific to the ring, because browsers send cookies to all ports of a host.
@@ -186,6 +192,13 @@ fn is_same_origin(request: &HttpRequest) -> bool {
     if let Some(relation) = header_text(request, "sec-fetch-site") {
         return matches!(relation, "same-origin" | "none");
     }
+    // A proxy may replace the `Host` header.
+    if header_text(request, "origin")
+        .zip(public_origin(request))
+        .is_some_and(|(origin, public)| origin.eq_ignore_ascii_case(public))
+    {
+        return true;
+    }
     match header_text(request, "origin").map(|origin| origin.split_once("://")) {
         None => request.method().is_safe(),
         Some(Some((_, host))) => host.eq_ignore_ascii_case(request.connection_info().host()),
@@ -208,6 +221,26 @@ pub(super) fn is_encrypted(request: &HttpRequest) -> bool {
 fn public_url(request: &HttpRequest) -> Option<&str> {
     let url = request.app_data::<web::Data<PublicUrl>>()?;
     Some(url.0.as_str()).filter(|url| !url.is_empty())
+}
+
+/// Returns the path of `public_url`, such as `/stats`, or an empty string.
+pub(super) fn base_path(request: &HttpRequest) -> &str {
+    let path = || {
+        let (_, rest) = public_url(request)?.split_once("://")?;
+        rest.get(rest.find('/')?..)
+    };
+    path().unwrap_or_default()
+}
+
+/// Returns the origin of `public_url` as browsers send it, without the scheme's default port.
+fn public_origin(request: &HttpRequest) -> Option<&str> {
+    let origin = public_url(request)?.strip_suffix(base_path(request))?;
+    let default_port = if origin.starts_with("https:") {
+        ":443"
+    } else {
+        ":80"
+    };
+    Some(origin.strip_suffix(default_port).unwrap_or(origin))
 }
 
 /// Returns the base URL for links: `public_url`, or else the URL that the client used.

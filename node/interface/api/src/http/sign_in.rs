@@ -43,7 +43,7 @@ pub(super) async fn create_link(
         admin
             .access
             .shares
-            .acquire(SharedResource::SignInLinks, &caller)
+            .acquire(SharedResource::SignInLinks, &caller, None)
     };
     let code = links.create(token, acquire)?;
     let url = format!("{}/{path}#sign-in={code}", base_url(&request));

@@ -77,11 +77,7 @@ pub(super) async fn transfer(
     domain: web::Path<String>,
     transfer: web::Json<SiteTransfer>,
 ) -> Result<HttpResponse, HttpError> {
-    Ok(HttpResponse::Ok().json(
-        accounts
-            .transfer_site(&caller, &domain, transfer.team)
-            .await?,
-    ))
+    Ok(HttpResponse::Ok().json(accounts.transfer_site(&caller, &domain, &transfer).await?))
 }
 
 pub(super) async fn start_claim(

@@ -45,6 +45,8 @@ pub(super) async fn subscribe(
     });
     let mut builder = HttpResponse::Ok();
     builder.content_type(NDJSON);
+    // nginx would otherwise delay the events until its buffer is full.
+    builder.insert_header(("x-accel-buffering", "no"));
     Ok(builder.streaming(lines))
 }
 

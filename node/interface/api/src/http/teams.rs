@@ -2,12 +2,13 @@
 
 use actix_web::{HttpRequest, HttpResponse, http::header, web};
 use ringtail_api_model::{
-    NewInvitation, NewMember, PageParameters, RemovedRecord, RoleChange, TeamName,
+    HoldingList, NewInvitation, NewMember, PageParameters, RemovalParameters, RemovedMember,
+    RemovedRecord, RoleChange, TeamName, TransferParameters,
 };
 use ringtail_services::{
     ApiError,
     access::ApiCaller,
-    accounts::{AccountService, TargetName},
+    accounts::{AccountService, TargetName, kept_kinds},
 };
 
 use super::{HttpError, records::record_id, session::base_url};
@@ -88,16 +89,49 @@ pub(super) async fn change_member(
     ))
 }
 
+pub(super) async fn member_holdings(
+    accounts: Accounts,
+    caller: Caller,
+    request: HttpRequest,
+    options: web::Query<RemovalParameters>,
+) -> Response {
+    let (id, kept) = (
+        number(&request, "id")?,
+        kept_kinds(options.keep.as_deref())?,
+    );
+    let holdings = accounts.member_holdings(&caller, &target(&request)?, id, &kept)?;
+    Ok(HttpResponse::Ok().json(HoldingList { holdings }))
+}
+
+pub(super) async fn transfer_holdings(
+    accounts: Accounts,
+    caller: Caller,
+    domain: web::Path<String>,
+    options: web::Query<TransferParameters>,
+) -> Response {
+    let holdings = accounts.transfer_holdings(
+        &caller,
+        &domain,
+        options.team,
+        &kept_kinds(options.keep.as_deref())?,
+    )?;
+    Ok(HttpResponse::Ok().json(HoldingList { holdings }))
+}
+
 pub(super) async fn remove_member(
     accounts: Accounts,
     caller: Caller,
     request: HttpRequest,
+    options: web::Query<RemovalParameters>,
 ) -> Response {
-    let id = number(&request, "id")?;
-    accounts
-        .remove_member(&caller, &target(&request)?, id)
+    let (id, kept) = (
+        number(&request, "id")?,
+        kept_kinds(options.keep.as_deref())?,
+    );
+    let holdings = accounts
+        .remove_member(&caller, &target(&request)?, id, &kept)
         .await?;
-    Ok(HttpResponse::Ok().json(RemovedRecord { id }))
+    Ok(HttpResponse::Ok().json(RemovedMember { id, holdings }))
 }
 
 pub(super) async fn leave(accounts: Accounts, caller: Caller, request: HttpRequest) -> Response {

@@ -1,1 +1,1 @@
-import{Tn as e}from"./index.js";var t=t=>new Date(t).toLocaleDateString(e,{dateStyle:`medium`}),n=t=>new Date(t).toLocaleString(e,{dateStyle:`medium`,timeStyle:`short`});export{n,t};
+import{An as e}from"./index.js";var t=t=>new Date(t).toLocaleDateString(e,{dateStyle:`medium`}),n=t=>new Date(t).toLocaleString(e,{dateStyle:`medium`,timeStyle:`short`});export{n,t};

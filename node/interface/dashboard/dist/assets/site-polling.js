@@ -1,1 +1,1 @@
-import{dr as e,yr as t}from"./index.js";var n=2e3;function r(r,i){e(()=>{if(r.isLoading()||!i())return;let e=setInterval(()=>document.hidden||r.reload(),n);t(()=>clearInterval(e))})}export{r as t};
+import{Tr as e,_r as t}from"./index.js";var n=2e3;function r(r,i){t(()=>{if(r.isLoading()||!i())return;let t=setInterval(()=>document.hidden||r.reload(),n);e(()=>clearInterval(t))})}export{r as t};

@@ -219,18 +219,16 @@ describe("the analyses of a shop", () => {
       .waitFor();
   });
 
-  test("a shared link shows every analysis on a phone in German, but no visits", async (t) => {
+  test("a shared link shows saved funnels and retention on a phone in German, but no visits", async (t) => {
+    const { steps } = await node.post("/api/v2/funnel/suggestion", { site_id: domain, date_range: "all" });
+    const saved = await node.post(`/api/v1/sites/${domain}/funnels`, { name: "Shared", steps });
     const link = await node.post(`/api/v1/sites/${domain}/links`, { name: "Agency" });
     const guest = await chromium.merchant({ locale: "de-DE", viewport: { width: 390, height: 844 } });
     t.after(guest.close);
-    await guest.page.goto(`${node.url}/${domain}/-/funnels${new URL(link.url, node.url).hash}`);
+    await guest.page.goto(`${node.url}/${domain}/-/funnels?funnel=${saved.id}${new URL(link.url, node.url).hash}`);
     const expected = {
       funnels: pattern(de.funnels.summary(10, 40, any)),
-      journeys: de.journeys.visits("44"),
       retention: pattern(de.retention.buyers(any, 4, 10)),
-      attribution: de.attribution.total("14"),
-      compare: "700",
-      experiments: pattern(de.experiments.wins(any, any, 1)),
     };
     for (const [name, text] of Object.entries(expected)) {
       await open(de.app.nav[name], guest.page);
@@ -238,5 +236,7 @@ describe("the analyses of a shop", () => {
       assert.equal(await guest.page.locator(".explain, [role=alert], a[href*='/-/visits']").count(), 0, name);
       assert.equal(await guest.page.evaluate(() => document.documentElement.scrollWidth), 390, name);
     }
+    assert.deepEqual(await guest.page.locator(".analysis-bar a").allInnerTexts(), [de.app.nav.funnels, de.app.nav.retention]);
+    assert.deepEqual(guest.problems, []);
   });
 });

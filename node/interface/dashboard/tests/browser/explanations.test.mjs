@@ -233,22 +233,26 @@ describe("explanations", () => {
     assert.equal(analyses(), earlier);
   });
 
-  test("a viewer and a shared link get the sentence, but no individuals", async (t) => {
+  test("a viewer gets the sentence, a shared link does not, and neither gets individuals", async (t) => {
     const link = await staff.node.post(`/api/v1/sites/${domain}/links`, { name: "Guests" });
     const guest = await chromium.merchant({ locale: "de-DE" });
     t.after(guest.close);
+    const viewer = await chromium.merchant({ locale: "de-DE", storageState: await staff.viewer.page.context().storageState() });
+    t.after(viewer.close);
     for (const [{ page, requested, idle }, fragment, expected] of [
-      [staff.viewer, "", pattern(salesFell(any))],
-      [guest, new URL(link.url, staff.node.url).hash, pattern(googleFell(de, "75 %"))],
+      [viewer, "", pattern(googleFell(de, "75 %"))],
+      [guest, new URL(link.url, staff.node.url).hash, null],
     ]) {
       await page.goto(staff.node.url + week + fragment);
-      await sentence(expected, page);
+      if (expected) await sentence(expected, page);
       await page.getByTestId("realtime").click();
       await page.getByTestId("live").waitFor();
       await idle();
       assert.equal(await page.locator('.explain, .can-explain, .show-visits, .visit-browser, a[href*="/-/visits"]').count(), 0);
       assert.ok(!requested.some((url) => url.endsWith("/v2/visits")));
     }
+    assert.equal(await guest.page.locator(".changes").count(), 0);
+    assert.deepEqual(guest.problems, []);
   });
 
   test("a site's own purchase, search and LCP events fill the reports", async () => {

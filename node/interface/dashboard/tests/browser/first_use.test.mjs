@@ -165,6 +165,60 @@ describe("first use", () => {
     await Promise.all([earlier.close(), owner.close()]);
   });
 
+  /** Opens a page for a new user who owns a site. */
+  async function openAsOwner(t, domain) {
+    await addUser(node, `owner@${domain}`);
+    const { page, close } = await chromium.merchant();
+    t.after(close);
+    const api = await signIn(page, node, `owner@${domain}`);
+    await api("POST", "/api/v1/sites", { domain });
+    return { page, api };
+  }
+
+  test("an owner proves the domain of an existing site, which reserves its subdomains", async (t) => {
+    const { page, api } = await openAsOwner(t, "proved.test");
+    await page.goto(`${node.url}/proved.test/-/settings`);
+    await press(page, en.general.proof.start);
+    await dns.publish({ [await copyField(page, en.home.proof.dns)]: await copyField(page, en.home.proof.code) });
+    await checkView(page, "settings-proof");
+    await press(page, en.general.proof.verify);
+    await page.getByText(en.general.proof.proved("proved.test")).waitFor();
+    await signIn(page, node, "earlier@shop.test");
+    await assert.rejects(api("POST", "/api/v1/sites", { domain: "checkout.proved.test" }), /domain_taken/);
+  });
+
+  test("a recipient outside of the team confirms the address", async (t) => {
+    const { page, api } = await openAsOwner(t, "mailing.test");
+    const email = "reader@bank.test";
+    await api("POST", "/api/v1/sites/mailing.test/reports", { name: "Weekly", every: "week", mail: [email] });
+    await page.goto(`${node.url}/mailing.test/-/settings/alerts`);
+    await page.getByText(en.records.alerts.unconfirmed(email)).waitFor();
+    await page.goto(await smtp.nextLink(email));
+    await heading(page, en.link.titles.recipient);
+    await checkView(page, "link-recipient");
+    await press(page, en.link.submit.recipient);
+    await page.getByText(en.link.confirmations.recipient.done(email)).waitFor();
+    assert.equal((await api("GET", "/api/v1/sites/mailing.test/reports")).reports[0].unconfirmed, undefined);
+  });
+
+  test("a user changes the address through a mailed link", async (t) => {
+    const { page } = await openAsOwner(t, "moving.test");
+    const email = "new@moving.test";
+    await page.goto(`${node.url}/-/account`);
+    await press(page, en.account.email.change);
+    await page.getByLabel(en.account.email.label).fill(email);
+    await page.getByLabel(en.account.currentPassword).fill(password);
+    await press(page, en.account.email.send);
+    await page.getByText(en.account.email.sent(email)).waitFor();
+    await checkView(page, "account-email");
+    await page.goto(await smtp.nextLink(email));
+    await press(page, en.link.submit.email_change);
+    await page.getByText(en.link.confirmations.email_change.done(email)).waitFor();
+    await page.getByRole("link", { name: en.app.signIn }).click();
+    await submitSignIn(page, email);
+    await page.getByRole("link", { name: "moving.test" }).waitFor();
+  });
+
   test("a copied invitation sends a new user to the sign-up page, which confirms the address", async () => {
     const team = await node.post("/api/v1/teams", { name: "Shop" });
     const { url } = await node.post(`/api/v1/teams/${team.id}/invitations`, { role: "owner" });

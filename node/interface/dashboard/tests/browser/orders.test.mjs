@@ -183,7 +183,7 @@ describe("a shop with orders", () => {
     const guest = await chromium.merchant({ locale: "de-DE" });
     await guest.page.goto(`${node.url}/${domain}/-/sales${period}${new URL(link.url, node.url).hash}`);
     await tile(guest.page, "net_revenue", "60,00 €");
-    await cells(row(guest.page, "buyers", de.common.visitorTypes.returning), { orders: "1" });
+    await guest.page.getByTestId("panel-buyers").getByText(de.common.guests.noRows).waitFor();
     await checkView(guest.page, "sales-shared-german");
     await guest.close();
   });

@@ -1,13 +1,16 @@
 // Shared links, public dashboards, and the dashboard in a frame of another site.
+
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { addMember, addUser, password, signIn, submitSignIn } from "./support/accounts.mjs";
 import { chromium } from "./support/browser.mjs";
 import { confirm, copyable, flip, saveField } from "./support/controls.mjs";
+import { cells, listed, openReport, row, tile } from "./support/reports.mjs";
 import { startSite } from "./support/site.mjs";
 import { startStaff, userAgent } from "./support/staff.mjs";
 import { any, en, oneOf, pattern } from "./support/text.mjs";
 import { alert, checkView, heading, hostileName, hostileText, press } from "./support/views.mjs";
+import { eventually } from "./support/wait.mjs";
 
 const staff = await startStaff();
 after(staff.stop);
@@ -26,7 +29,8 @@ describe("sharing a dashboard", () => {
   before(async () => {
     page = staff.owner.page;
     await staff.addSite(domain);
-    await addVisitor();
+    // Guests see only groups of at least five visitors.
+    while (visitors < 5) await addVisitor();
     const html = () => `<!doctype html><link rel="icon" href="data:,">${embedCode}`;
     [portal, stranger] = await Promise.all([startSite("portal.test", html), startSite("stranger.test", html)]);
   });
@@ -111,6 +115,7 @@ describe("sharing a dashboard", () => {
 
   test("a public dashboard needs no sign-in, can be embedded, and can be made private again", async () => {
     await page.getByRole("switch", { name: en.sharing.public.label }).click();
+    await page.getByRole("dialog").getByLabel(en.scope.names.sources).uncheck();
     await page.getByRole("button", { name: en.sharing.public.confirm }).click();
     const address = await copyable(page, en.sharing.public.address);
     embedCode = await copyable(page, en.sharing.embed.code);
@@ -119,6 +124,7 @@ describe("sharing a dashboard", () => {
     const guest = await chromium.merchant();
     await guest.page.goto(address);
     await assertLiveAndReadOnly(guest.page);
+    assert.equal(await guest.page.getByTestId("panel-sources").count(), 0);
     await checkView(guest.page, "public-dashboard");
     await guest.page.goto(portal.url);
     await assertLiveAndReadOnly(guest.page.frameLocator("iframe"));
@@ -127,6 +133,162 @@ describe("sharing a dashboard", () => {
     await guest.page.reload();
     await guest.page.frameLocator("iframe").getByText(en.app.notEmbeddable).waitFor();
     await guest.close();
+  });
+});
+
+describe("the scope of a link", () => {
+  const domain = "scoped.test";
+  const sitePath = `/api/v1/sites/${domain}`;
+  const { nav } = en.app;
+  let guest, link;
+
+  before(async () => {
+    await staff.addSite(domain);
+    await staff.node.post(`${sitePath}/goals`, { name: "Purchase", event: "purchase" });
+    await staff.node.post(`${sitePath}/segments`, { name: "Blog", filters: [["contains", "event:page", ["/blog"]]] });
+    await staff.node.post(`${sitePath}/funnels`, {
+      name: "Checkout",
+      steps: [
+        ["is", "event:page", ["/wok"]],
+        ["is", "event:name", ["purchase"]],
+      ],
+    });
+    const sale = {
+      name: "purchase",
+      revenue: { amount: 15, currency: "EUR" },
+      items: [{ name: "Wok", price: 15 }],
+      props: { product: "Wok" },
+    };
+    const eventsOf = (at) =>
+      at < 6 ? [{ path: "/wok" }, { ...sale, path: "/wok", order_id: `order-${at}` }] : [{ path: at < 13 ? "/blog" : "/rare" }];
+    await staff.send(
+      domain,
+      Array.from({ length: 14 }, (_, at) => eventsOf(at).map((event) => ({ ...event, visitor: `visitor-${at}` }))).flat(),
+    );
+    guest = await chromium.merchant();
+  });
+
+  after(() => guest?.close());
+
+  const panels = () => guest.page.locator(".panel").evaluateAll((all) => all.map((panel) => panel.dataset.testid.replace("panel-", "")));
+  const setScope = (scope) => staff.node.api("PUT", `${sitePath}/links/${link.id}/scope`, scope);
+  const open = (path = "") => guest.page.goto(`${staff.node.url}/${domain}${path}`);
+
+  /** Opens each page that the guest is offered, and asserts that no request has failed. */
+  async function assertPages(expected) {
+    const tabs = guest.page.locator(".appbar-tabs a");
+    await eventually(() => tabs.allInnerTexts(), expected);
+    for (const name of expected.toReversed()) {
+      await guest.idle();
+      await openReport(guest.page, name);
+    }
+    await guest.idle();
+    assert.deepEqual(guest.problems, []);
+  }
+
+  test("the default scope shows sales, and hides small groups", async () => {
+    const { page } = guest;
+    link = await staff.node.post(`${sitePath}/links`, { name: "Agency" });
+    await page.goto(link.url);
+    await tile(page, "net_revenue", "€90.00");
+    assert.deepEqual(await listed(page, "pages"), [
+      ["/blog", 7],
+      ["/wok", 6],
+    ]);
+    await page.getByText(en.common.guests.smallGroups).waitFor();
+    await checkView(page, "guest-overview");
+    await page.getByTestId("goal").selectOption("Purchase");
+    await cells(row(page, "devices", "Desktop"), { buyers: "6" });
+    await press(page, en.common.panels.search(en.common.panels.pages));
+    await page.getByRole("searchbox").fill("WO");
+    await eventually(() => listed(page, "pages"), [["/wok", 6]]);
+    await row(page, "goals", "Purchase").getByRole("button").click();
+    await tile(page, "visitors", "6");
+    await assertPages([nav.dashboard, nav.sales, nav.audience, nav.content, nav.explore]);
+
+    await openReport(page, nav.sales);
+    await row(page, "products", "Wok").getByRole("button").click();
+    await tile(page, "item_revenue", "€90.00");
+    await guest.idle();
+    await open("?f=is,event:page,/rare&f=is_not,visit:os,Mac&f=is,event:props:product,Wok");
+    await page.getByText(en.common.guests.tooFew).waitFor();
+    await page.getByTestId("filter").getByRole("button").first().click();
+    await page.getByRole("searchbox").fill("blo");
+    await page.getByRole("radio", { name: "/blog" }).check();
+    await checkView(page, "guest-filter");
+    await press(page, en.common.filter.apply);
+    await tile(page, "visitors", "7");
+    await guest.idle();
+    assert.deepEqual(guest.problems, []);
+  });
+
+  test("an editor limits the link to a segment and some reports, without sales", async () => {
+    const { page } = staff.owner;
+    await staff.owner.open(`/${domain}/-/settings/sharing`);
+    await press(page, en.records.actOn(en.scope.change, "Agency"));
+    const dialog = page.getByRole("dialog");
+    await dialog.getByRole("combobox").selectOption(en.scope.segmentNamed("Blog"));
+    for (const name of ["sources", "goals", "audience", "funnels"]) await dialog.getByLabel(en.scope.names[name]).uncheck();
+    await dialog.getByRole("switch", { name: en.scope.hideSales }).check();
+    assert.ok(await dialog.getByLabel(en.scope.names.realtime).isDisabled());
+    await checkView(page, "link-scope");
+    await press(dialog, en.app.save);
+    await page.getByRole("listitem").getByText(en.scope.withoutSales).waitFor();
+
+    await open("/-/sales");
+    guest.problems.length = 0;
+    await heading(guest.page, en.app.notShared);
+    await assertPages([nav.dashboard, nav.content, nav.explore]);
+    await tile(guest.page, "visitors", "7");
+    await guest.page.getByText(en.common.guests.segment("Blog")).waitFor();
+    assert.deepEqual(await panels(), ["devices", "pages", "places"]);
+    await checkView(guest.page, "guest-segment");
+  });
+
+  test("a scope with every report, or with none, causes no refused request", async () => {
+    await setScope({ reports: Object.keys(en.scope.names) });
+    await open();
+    await assertPages([nav.dashboard, nav.sales, nav.audience, nav.content, nav.explore]);
+    await row(guest.page, "products", "Wok").waitFor();
+    await guest.reset();
+    await setScope({ reports: [] });
+    await open();
+    await assertPages([nav.dashboard, nav.sales]);
+    await tile(guest.page, "net_revenue", "€90.00");
+    assert.deepEqual(await panels(), []);
+  });
+
+  test("a new link gets the chosen scope", async () => {
+    const { page } = staff.owner;
+    await page.getByLabel(en.records.links.name).fill("Search team");
+    await page.getByText(en.scope.title).click();
+    await page.getByLabel(en.scope.names.search_terms).check();
+    await page.getByText(en.scope.sensitive).waitFor();
+    await press(page, en.records.links.create);
+    await page.getByRole("listitem").getByText(en.scope.reportCount(13, 14)).waitFor();
+  });
+
+  test("editors are warned of a link from an older version until they limit it", async () => {
+    const { page } = staff.owner;
+    // This version cannot create such a link, so the responses are changed until a scope is saved.
+    let isOld = true;
+    const rewrite = (path, change) =>
+      page.route(`**${path}`, async (route) =>
+        isOld ? route.fulfill({ json: change(await (await route.fetch()).json()) }) : route.continue(),
+      );
+    await rewrite(sitePath, (site) => ({ ...site, has_unlimited_guests: true }));
+    await rewrite(`${sitePath}/links`, ({ links }) => ({ links: links.with(0, { ...links[0], scope: undefined }) }));
+    await staff.owner.open(`/${domain}`);
+    await page.getByRole("link", { name: en.common.guests.review }).click();
+    await page.getByText(en.scope.unlimitedHint).waitFor();
+    await checkView(page, "link-unlimited");
+    isOld = false;
+    await confirm(page, en.records.actOn(en.scope.limit, "Agency"), en.app.save);
+    await page.getByText(en.scope.unlimitedHint).waitFor({ state: "detached" });
+    await openReport(page, nav.dashboard);
+    await tile(page, "visitors", "14");
+    assert.equal(await page.getByText(en.common.guests.unlimited).count(), 0);
+    await staff.owner.reset();
   });
 });
 
@@ -147,7 +309,12 @@ describe("guests", () => {
       await addMember(node, `/api/v1/sites/${domain}`, "owner@shop.test", "owner");
       await node.post("/api/v1/events", {
         site: domain,
-        events: [{ name: "pageview", url: `https://${domain}/pricing`, user_agent: userAgent }],
+        events: [..."abcde"].map((id) => ({
+          name: "pageview",
+          url: `https://${domain}/pricing`,
+          user_agent: userAgent,
+          visitor: `visitor-${id}`,
+        })),
       });
     }
     locked = await node.post("/api/v1/sites/private.test/links", { name: "Bank", password });

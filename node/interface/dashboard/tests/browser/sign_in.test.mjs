@@ -13,7 +13,14 @@ describe("signing in", () => {
 
   before(async () => {
     for (const name of [domain, emptyDomain]) await node.post("/api/v1/sites", { domain: name });
-    await node.post("/api/v1/events", { site: domain, events: [{ name: "pageview", url: `https://${domain}/`, user_agent: userAgent }] });
+    // Guests see only groups of at least five visitors.
+    const events = [..."abcde"].map((id) => ({
+      name: "pageview",
+      url: `https://${domain}/`,
+      user_agent: userAgent,
+      visitor: `visitor-${id}`,
+    }));
+    await node.post("/api/v1/events", { site: domain, events });
   });
 
   const heading = (page, name = domain) => page.getByRole("heading", { name }).first().waitFor();

@@ -7,7 +7,7 @@ import { freePort, startNode } from "./support/node.mjs";
 import { startProvider } from "./support/oidc.mjs";
 import { startSite } from "./support/site.mjs";
 import { en } from "./support/text.mjs";
-import { alert, checkView, heading, press } from "./support/views.mjs";
+import { alert, checkView, confirm, heading, press } from "./support/views.mjs";
 
 describe("single sign-on", () => {
   let provider, node, creatingPort;
@@ -120,10 +120,9 @@ describe("single sign-on", () => {
     const { page, requested, close } = await chromium.merchant();
     await page.goto(url);
     await heading(page, en.link.titles.invitation);
-    await press(page, en.signIn.submit);
-    await start(page);
+    await checkView(page, "link-invitation-sso");
+    await press(page, en.signIn.sso("Example ID"));
     await logIn(page, "known@shop.test");
-    await press(page, en.link.accept);
     await page.waitForURL(`${node.url}/`);
     assert.equal((await sessionApi(page, node)("GET", `/api/v1/teams/${team.id}`)).role, "owner");
     assert.ok(requested.every((request) => !request.split("#")[0].includes(new URL(url).hash.slice(1))));
@@ -143,5 +142,49 @@ describe("single sign-on", () => {
     await page.getByLabel(en.account.currentPassword).waitFor();
     await signIn(page, creating, "new@shop.test");
     await close();
+  });
+
+  test("a user links an identity with another address, and an operator unlinks it", async (t) => {
+    const email = "linking@shop.test";
+    await addUser(node, email, { operator: true });
+    const { page, close } = await chromium.merchant();
+    t.after(close);
+    await signIn(page, node, email);
+    await page.goto(`${node.url}/-/account/security`);
+    await press(page, en.account.sso.link);
+    await page.getByRole("dialog").getByLabel(en.account.currentPassword).fill(password);
+    await press(page, en.account.next);
+    await logIn(page, "unverified-alias@shop.test");
+    await page.getByText(en.account.sso.linked).waitFor();
+    await checkView(page, "account-sso");
+
+    await page.goto(`${node.url}/-/admin/users`);
+    await press(page, en.admin.users.manageLabel(email));
+    await press(page, en.admin.users.actions.unlinkSso.label);
+    await confirm(page, en.admin.users.actions.unlinkSso.label);
+    assert.equal((await node.api("GET", "/api/v1/users")).users.find((user) => user.email === email).has_sso, false);
+  });
+
+  test("a node that requires single sign-on shows no password field, and admits an invited person", async (t) => {
+    const strict = await startNode({ port: creatingPort, settings: { ...provider.settings, RINGTAIL_OIDC_REQUIRED: "true" } });
+    t.after(strict.kill);
+    await strict.post("/api/v1/users", { email: "operator@stats.test", operator: true });
+    const team = await strict.post("/api/v1/teams", { name: "Firm" });
+    const { url } = await strict.post(`/api/v1/teams/${team.id}/invitations`, { role: "owner" });
+    const { page, close } = await chromium.merchant();
+    t.after(close);
+    const assertNoField = async (address, text) => {
+      await page.goto(address);
+      await page.getByText(text).waitFor();
+      assert.equal(await page.locator("input").count(), 0, address);
+    };
+    await assertNoField(`${strict.url}/-/forgot-password`, en.errors.codes.sso_required);
+    await assertNoField(strict.url, en.signIn.sso("Example ID"));
+    await checkView(page, "sign-in-sso-required");
+    await assertNoField(url, en.signIn.sso("Example ID"));
+    await press(page, en.signIn.sso("Example ID"));
+    await logIn(page, "invited@shop.test");
+    await heading(page, en.home.welcome);
+    await assertNoField(`${strict.url}/-/account/security`, en.account.sso.linkedHint("Example ID"));
   });
 });

@@ -1,12 +1,16 @@
 // Teams, roles, invitations and site transfers.
+
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { addMember, addUser, chooseFromMenu, password, sessionApi, signIn, submitSignIn } from "./support/accounts.mjs";
 import { chromium } from "./support/browser.mjs";
+import { saveField } from "./support/controls.mjs";
 import { freePort, startNode } from "./support/node.mjs";
 import { startSmtp } from "./support/smtp.mjs";
+import { userAgent } from "./support/staff.mjs";
 import { any, en, pattern } from "./support/text.mjs";
 import { alert, checkView, confirm, copyField, heading, hostileName, hostileText, press } from "./support/views.mjs";
+import { eventually } from "./support/wait.mjs";
 
 describe("teams", () => {
   let node, smtp, owner, api;
@@ -229,5 +233,67 @@ describe("teams", () => {
     await heading(owner.page, "sold.test");
     assert.equal((await api("GET", "/api/v1/sites/sold.test")).team.role, "owner");
     await close();
+  });
+
+  test("a removal and a transfer list the access that they end, and keep the chosen kinds", async (t) => {
+    const { page } = owner;
+    const [email, site] = ["leaver@agency.test", "/api/v1/sites/held.test"];
+    const id = await openTeam("Holdings", "held.test");
+    await addUser(node, email);
+    await addMember(node, `/api/v1/teams/${id}`, email, "owner");
+    await addMember(node, site, email, "editor");
+    const leaver = await chromium.merchant();
+    t.after(leaver.close);
+    const leaverApi = await signIn(leaver.page, node, email);
+    await leaverApi("POST", `${site}/links`, { name: hostileName });
+    await leaverApi("POST", "/api/v1/keys", { site: "held.test", scope: "write", name: "Checkout" });
+    const group = (kind) => page.getByRole("group", { name: en.holdings.kinds[kind].title });
+    const outcome = (kind, text) => group(kind).getByText(text, { exact: true }).waitFor();
+
+    await page.reload();
+    await press(page, en.members.removeLabel(email));
+    await outcome("link", en.holdings.ends);
+    await outcome("write_key", en.holdings.stays);
+    await checkView(page, "member-holdings");
+    await group("role").getByLabel(en.holdings.keep).check();
+    await outcome("link", en.holdings.stays);
+    await confirm(page, en.members.remove);
+    assert.equal((await leaverApi("GET", site)).role, "editor");
+
+    await page.goto(`${node.url}/held.test/-/settings/ownership`);
+    await press(page, en.ownership.person.start);
+    await outcome("role", en.holdings.ends);
+    await confirm(page, en.app.cancel);
+    await press(page, en.records.actOn(en.ownership.teams.move, "Agency"));
+    await group("link").getByLabel(en.holdings.keep).check();
+    await outcome("link", en.holdings.stays);
+    await confirm(page, en.ownership.teams.confirm);
+    await assert.rejects(leaverApi("GET", site), /404/);
+    assert.equal((await api("GET", `${site}/links`)).links.length, 1);
+  });
+
+  test("an operator limits and suspends a team, whose usage includes a deleted site", async (t) => {
+    const id = await openTeam("Metered", "metered.test");
+    await node.post("/api/v1/events", {
+      site: "metered.test",
+      events: [{ name: "pageview", url: "https://metered.test/", user_agent: userAgent }],
+    });
+    await eventually(async () => (await api("GET", "/api/v1/usage?site=metered.test")).sites[0].events, 1);
+    await api("DELETE", "/api/v1/sites/metered.test");
+    const { page, close } = await chromium.merchant();
+    t.after(close);
+    await page.goto(`${node.url}/-/teams/${id}/usage#token=${node.token}`);
+    await page.getByRole("link", { name: en.usage.change }).click();
+    await saveField(page, en.admin.quotas.limits.events_per_month, "4");
+    await checkView(page, "admin-team-quota");
+    await press(page, en.admin.quotas.team.suspend);
+    await confirm(page, en.admin.quotas.team.suspend);
+
+    await owner.page.getByRole("link", { name: en.team.sections.usage }).click();
+    await alert(owner.page, en.team.usage.suspended);
+    await owner.page.getByText(pattern(en.usage.share(any, "4"))).waitFor();
+    await owner.page.getByRole("row", { name: "metered.test" }).getByText(en.admin.usage.former).waitFor();
+    assert.equal(await owner.page.getByRole("link", { name: en.usage.change }).count(), 0);
+    await checkView(owner.page, "team-usage");
   });
 });

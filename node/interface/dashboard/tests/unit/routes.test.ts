@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { withoutBase } from "../../web/model/base_path";
 import { paths, readRoute, safeNext } from "../../web/model/routes";
 
 const read = (path: string) => readRoute(new URL(path, "http://stats.test"));
@@ -47,3 +48,13 @@ test.each([
   "/-/sign-up",
   "//",
 ])("%j is replaced by the home page", (next) => expect(safeNext(next)).toBe("/"));
+
+test.each([
+  ["/stats", "/"],
+  ["/stats/", "/"],
+  ["/stats/stats/-/sales", "/stats/-/sales"],
+  ["/stats.example", null],
+  ["/", null],
+])("%s without the base path is %s", (path, expected) => {
+  expect(withoutBase(path, "/stats")).toBe(expected);
+});

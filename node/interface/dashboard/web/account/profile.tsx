@@ -17,7 +17,7 @@ import { accountText as text } from "./text";
 
 const languageOptions = languages.map(({ code, name }) => ({ value: code, label: name }));
 
-export function Profile(props: { user: UserDocument }) {
+export function Profile(props: { user: UserDocument; canChangeEmail: boolean }) {
   const client = useClient();
   const session = useSession();
   const [name, setName] = createSignal(props.user.name);
@@ -30,7 +30,13 @@ export function Profile(props: { user: UserDocument }) {
   return (
     <Card title={text.sections.profile}>
       <Form submit={appText.save} done={appText.saved} onSubmit={save}>
-        <Field label={signInText.email} hint={text.emailHint} value={props.user.email} onInput={() => undefined} readOnly />
+        <Field
+          label={signInText.email}
+          hint={!props.canChangeEmail && text.emailHint}
+          value={props.user.email}
+          onInput={() => undefined}
+          readOnly
+        />
         <Field label={text.name} hint={text.nameHint} value={name()} onInput={setName} autocomplete="name" maxlength={120} />
         <Select label={appText.language} hint={text.languageHint} value={chosen()} options={languageOptions} onChange={setChosen} />
       </Form>

@@ -18,13 +18,14 @@ const { users: text } = adminText;
 
 type Action = keyof typeof text.actions;
 
-const destructive: Action[] = ["demote", "removeTotp", "disable", "delete"];
+const destructive: Action[] = ["demote", "removeTotp", "unlinkSso", "disable", "delete"];
 
-const actionsFor = (user: UserDocument): Action[] => [
-  "link",
+const actionsFor = (user: UserDocument, hasPasswords: boolean): Action[] => [
+  ...(hasPasswords ? ["link" as const] : []),
   "email",
   user.operator ? "demote" : "promote",
   ...(user.has_totp ? ["removeTotp" as const] : []),
+  ...(user.has_sso ? ["unlinkSso" as const] : []),
   "signOut",
   user.disabled ? "enable" : "disable",
   "delete",
@@ -32,6 +33,7 @@ const actionsFor = (user: UserDocument): Action[] => [
 
 interface ManageUserProps {
   user: UserDocument;
+  hasPasswords: boolean;
   onLink: () => Promise<void>;
   /** Receives `null` if the account was deleted. */
   onChange: (user: UserDocument | null) => void;
@@ -51,6 +53,7 @@ export function ManageUser(props: ManageUserProps) {
     promote: () => patch({ operator: true }),
     demote: () => patch({ operator: false }),
     removeTotp: () => patch({ remove_totp: true }),
+    unlinkSso: () => patch({ unlink_sso: true }),
     signOut: () => patch({ sign_out: true }),
     disable: () => patch({ disabled: true }),
     enable: () => patch({ disabled: false }),
@@ -68,7 +71,7 @@ export function ManageUser(props: ManageUserProps) {
         keyed
         fallback={
           <div class="user-actions">
-            <For each={actionsFor(props.user)}>
+            <For each={actionsFor(props.user, props.hasPasswords)}>
               {(action) => (
                 <button type="button" classList={{ destructive: destructive.includes(action) }} onClick={() => setAction(action)}>
                   {text.actions[action].label}

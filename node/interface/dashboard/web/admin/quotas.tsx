@@ -1,8 +1,8 @@
-// The default quota, and the quota and suspension of single sites.
+// The default quota, and the quota and suspension of single teams and sites.
 
-import { createMemo, createSignal, For, type JSX } from "solid-js";
+import { createMemo, createSignal, For, type JSX, Switch } from "solid-js";
 import { sitePath } from "../api/client";
-import type { QuotaDocument, QuotaLimits, SiteList } from "../api/generated";
+import type { QuotaDocument, QuotaLimits, SiteDocument, SiteList, TeamDocument } from "../api/generated";
 import { url } from "../app/router";
 import { Confirm, ConfirmButton } from "../kit/confirm";
 import { Field, Select } from "../kit/fields";
@@ -14,7 +14,7 @@ import { formatValue } from "../model/format";
 import { plainName } from "../model/names";
 import { paths } from "../model/routes";
 import { appText } from "../text/app";
-import { Show } from "../view/conditional";
+import { Match, Show } from "../view/conditional";
 import { useClient } from "../view/session";
 import { adminText } from "./text";
 
@@ -24,23 +24,53 @@ type Limit = keyof typeof text.limits;
 
 const limits = Object.keys(text.limits) as Limit[];
 /** The limits after these are folded away. */
-const mainLimits = 4;
+const mainLimits = 5;
+
+/** The limits that a single site cannot override. */
+const teamLimits: Limit[] = ["sites", "reports", "record_bytes"];
 
 export function Quotas() {
   const site = createMemo(() => url().searchParams.get("site"));
+  const team = createMemo(() => Number(url().searchParams.get("team")));
   return (
-    <Show
-      when={site()}
-      keyed
+    <Switch
       fallback={
         <>
-          <Quota domain={null} />
+          <Quota kind="defaults" path="/api/v1/quota" title={text.defaults} />
+          <Teams />
           <Sites />
         </>
       }
     >
-      {(domain) => <Quota domain={domain} />}
-    </Show>
+      <Match when={site()} keyed>
+        {(domain) => <Quota kind="site" path={`${sitePath(domain)}/quota`} title={text.ofSite(domain)} />}
+      </Match>
+      <Match when={team()} keyed>
+        {(id) => <TeamQuota path={`/api/v1/teams/${id}`} />}
+      </Match>
+    </Switch>
+  );
+}
+
+function TeamQuota(props: { path: string }) {
+  const client = useClient();
+  const team = createLoad((signal) => client.request<TeamDocument>("GET", props.path, { signal }));
+  return (
+    <Loaded load={team}>{(team) => <Quota kind="team" path={`${props.path}/quota`} title={text.ofTeam(plainName(team().name))} />}</Loaded>
+  );
+}
+
+function Teams() {
+  return (
+    <Card
+      title={text.teams}
+      hint={text.teamsHint}
+      actions={
+        <a class="button" href={paths.admin("teams")}>
+          {text.chooseTeam}
+        </a>
+      }
+    />
   );
 }
 
@@ -59,11 +89,10 @@ function Sites() {
   );
 }
 
-/** Without a `domain`, this edits the default quota. */
-function Quota(props: { domain: string | null }) {
+function Quota(props: { kind: "defaults" | "team" | "site"; path: string; title: string }) {
   const client = useClient();
-  const { domain } = props;
-  const path = domain ? `${sitePath(domain)}/quota` : "/api/v1/quota";
+  const { kind, path } = props;
+  const own = kind === "team" ? text.team : text;
   const load = createLoad((signal) => client.request<QuotaDocument>("GET", path, { signal }));
   const save = async (body: QuotaLimits): Promise<void> => load.set(await client.request<QuotaDocument>("PATCH", path, { body }));
   const isSuspended = (): boolean => load.value()?.limits.suspended === true;
@@ -71,14 +100,14 @@ function Quota(props: { domain: string | null }) {
     <>
       <Show when={isSuspended()}>
         <Notice tone="warning" action={<ActionButton onClick={() => save({ suspended: false })}>{text.resume}</ActionButton>}>
-          {domain ? text.isSuspended : text.allSuspended}
+          {kind === "defaults" ? text.allSuspended : own.isSuspended}
         </Notice>
       </Show>
       <Card
-        title={domain ? text.ofSite(domain) : text.defaults}
-        hint={domain ? text.siteHint : text.defaultsHint}
+        title={props.title}
+        hint={{ defaults: text.defaultsHint, team: text.teamHint, site: text.siteHint }[kind]}
         actions={
-          domain && (
+          kind !== "defaults" && (
             <a class="button" href={paths.admin("quotas")}>
               {text.back}
             </a>
@@ -87,11 +116,11 @@ function Quota(props: { domain: string | null }) {
       >
         <Loaded load={load}>{(quota) => <QuotaForm quota={quota()} onSave={save} />}</Loaded>
       </Card>
-      <Show when={domain && load.value() && !isSuspended()}>
-        <Card title={text.suspend} hint={text.suspendHint} destructive>
+      <Show when={kind !== "defaults" && load.value() && !isSuspended()}>
+        <Card title={own.suspend} hint={own.suspendHint} destructive>
           <div class="actions">
-            <ConfirmButton button={text.suspend} title={text.suspend} confirm={text.suspend} onConfirm={() => save({ suspended: true })}>
-              <p>{text.suspendHint}</p>
+            <ConfirmButton button={own.suspend} title={own.suspend} confirm={own.suspend} onConfirm={() => save({ suspended: true })}>
+              <p>{own.suspendHint}</p>
             </ConfirmButton>
           </div>
         </Card>
@@ -118,8 +147,11 @@ function QuotaForm(props: { quota: QuotaDocument; onSave: (change: QuotaLimits) 
     const before = props.quota.limits.retention_days;
     let days = edits().retention_days;
     setSaved(false);
-    // A site whose own limit is removed inherits the default, which may be shorter.
-    if (days === null) days = (await client.request<QuotaDocument>("GET", "/api/v1/quota")).limits.retention_days;
+    // Without its own limit, a site or team inherits one that may be shorter.
+    if (days === null) {
+      const team = props.quota.site && (await client.request<SiteDocument>("GET", sitePath(props.quota.site))).team;
+      days = (await client.request<QuotaDocument>("GET", team ? `/api/v1/teams/${team.id}/quota` : "/api/v1/quota")).limits.retention_days;
+    }
     if (days && (!before || days < before)) setShorterDays(days);
     else await save();
   };
@@ -129,7 +161,7 @@ function QuotaForm(props: { quota: QuotaDocument; onSave: (change: QuotaLimits) 
   };
   const Limits = (group: { limits: Limit[]; children?: JSX.Element }) => (
     <div class="quota-limits">
-      <For each={group.limits}>
+      <For each={group.limits.filter((limit) => !props.quota.site || !teamLimits.includes(limit))}>
         {(limit) => (
           <Field
             label={text.limits[limit]}

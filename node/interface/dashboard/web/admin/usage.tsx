@@ -1,4 +1,4 @@
-// The counted events of all sites in one month.
+// The counted events of all sites, or of those of a team, in one month.
 
 import { createSignal, For } from "solid-js";
 import type { UsagePage } from "../api/generated";
@@ -8,6 +8,7 @@ import { dash, formatShare, formatValue, locale } from "../model/format";
 import { paths } from "../model/routes";
 import { useClient } from "../view/session";
 import { adminText } from "./text";
+import "../style/admin.css";
 
 const { usage: text } = adminText;
 
@@ -24,18 +25,18 @@ function recentMonths(): { value: string; label: string }[] {
   });
 }
 
-export function Usage() {
+export function Usage(props: { team?: number }) {
   const client = useClient();
   const months = recentMonths();
   const [month, setMonth] = createSignal(months[0]?.value);
   const list = createPaged(async ({ after }, signal) => {
-    const page = await client.request<UsagePage>("GET", "/api/v1/usage", { query: { month: month(), after }, signal });
+    const page = await client.request<UsagePage>("GET", "/api/v1/usage", { query: { team: props.team, month: month(), after }, signal });
     return { items: page.sites, next: page.next };
   });
   const total = (key: "events" | "pageviews"): string => formatValue(list.items().reduce((sum, site) => sum + site[key], 0));
   return (
     <Card
-      title={adminText.sections.usage}
+      title={props.team === undefined ? adminText.sections.usage : text.bySite}
       hint={text.hint}
       actions={
         <select aria-label={text.month} onChange={(event) => setMonth(event.currentTarget.value)}>
@@ -62,7 +63,8 @@ export function Usage() {
               {(site) => (
                 <tr>
                   <th scope="row">
-                    <a href={paths.quota(site.site)}>{site.site}</a> {site.suspended && <Tag tone="danger">{text.suspended}</Tag>}
+                    {site.former ? site.site : <a href={client.isOperator ? paths.quota(site.site) : paths.site(site.site)}>{site.site}</a>}{" "}
+                    {site.former && <Tag>{text.former}</Tag>} {site.suspended && <Tag tone="danger">{text.suspended}</Tag>}
                   </th>
                   <td class="number">{formatValue(site.events)}</td>
                   <td class="number">{formatValue(site.pageviews)}</td>

@@ -2,10 +2,12 @@
 
 import { createSignal } from "solid-js";
 import type { PasswordLinkDocument, UserDocument, UserPage } from "../api/generated";
+import { signInOptions } from "../api/sign_in";
 import { signInText } from "../auth/text";
 import { FormDialog } from "../kit/confirm";
 import { Field, Toggle } from "../kit/fields";
 import { Card, Name, Tag } from "../kit/layout";
+import { createLoad } from "../kit/load";
 import { createPaged, Item, PagedList, SearchField } from "../kit/paged";
 import { plainName } from "../model/names";
 import { formatDate } from "../model/times";
@@ -18,6 +20,8 @@ const { users: text } = adminText;
 
 export function Users() {
   const client = useClient();
+  const options = createLoad(signInOptions);
+  const hasPasswords = (): boolean => !options.value()?.sso_required;
   const [isAdding, setAdding] = createSignal(false);
   const [managed, setManaged] = createSignal<UserDocument | null>(null);
   const [link, setLink] = createSignal<{ email: string; link: PasswordLinkDocument } | null>(null);
@@ -29,9 +33,9 @@ export function Users() {
     void setLink({ email, link: await client.request<PasswordLinkDocument>("POST", `/api/v1/users/${id}/password-link`) });
   const replace = (id: number, user: UserDocument | null): void =>
     list.update((users) => users.flatMap((other) => (other.id === id ? (user ?? []) : other)));
-  const onAdded = (user: UserDocument): Promise<void> => {
+  const onAdded = async (user: UserDocument): Promise<void> => {
     list.reload();
-    return createLink(user);
+    if (hasPasswords()) await createLink(user);
   };
   return (
     <Card
@@ -52,6 +56,7 @@ export function Users() {
                 {user.id === client.account.user?.id && <Tag>{text.you}</Tag>}
                 {user.operator && <Tag tone="warning">{text.operator}</Tag>}
                 {user.has_totp && <Tag tone="success">{text.totp}</Tag>}
+                {user.has_sso && <Tag>{text.sso}</Tag>}
                 {user.disabled && <Tag tone="danger">{text.disabled}</Tag>}
                 {!user.email_confirmed && <Tag>{text.unconfirmed}</Tag>}
               </>
@@ -70,12 +75,13 @@ export function Users() {
         )}
       </PagedList>
       <Show when={isAdding()}>
-        <AddUser onAdded={onAdded} onClose={() => setAdding(false)} />
+        <AddUser hint={hasPasswords() ? text.addHint : text.addSsoHint} onAdded={onAdded} onClose={() => setAdding(false)} />
       </Show>
       <Show when={managed()} keyed>
         {(user) => (
           <ManageUser
             user={user}
+            hasPasswords={hasPasswords()}
             onLink={() => createLink(user)}
             onChange={(changed) => replace(user.id, changed)}
             onClose={() => setManaged(null)}
@@ -87,7 +93,7 @@ export function Users() {
   );
 }
 
-function AddUser(props: { onAdded: (user: UserDocument) => Promise<void>; onClose: () => void }) {
+function AddUser(props: { hint: string; onAdded: (user: UserDocument) => Promise<void>; onClose: () => void }) {
   const client = useClient();
   const [email, setEmail] = createSignal("");
   const [name, setName] = createSignal("");
@@ -98,7 +104,7 @@ function AddUser(props: { onAdded: (user: UserDocument) => Promise<void>; onClos
     <FormDialog title={text.add} submit={text.add} onSubmit={add} onClose={props.onClose}>
       <Field
         label={signInText.email}
-        hint={text.addHint}
+        hint={props.hint}
         type="email"
         value={email()}
         onInput={setEmail}

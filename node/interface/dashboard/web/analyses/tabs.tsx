@@ -2,18 +2,21 @@
 
 import { For } from "solid-js";
 import { writeAddress } from "../model/address";
+import { showsPage } from "../model/guest_scope";
 import { comparisons } from "../model/period";
 import { analysisPages } from "../model/routes";
 import { text } from "../text";
 import type { DashboardProps } from "../view/dashboard_state";
+import { useClient } from "../view/session";
 import { Choice } from "./controls";
 import "./analyses.css";
 
 export default function AnalysisTabs(props: DashboardProps) {
+  const { guestScope } = useClient();
   return (
     <div class="analysis-bar">
       <nav aria-label={text.app.nav.explore}>
-        <For each={analysisPages}>
+        <For each={analysisPages.filter((page) => showsPage(guestScope, page))}>
           {(page) => (
             <a href={writeAddress(props.view, page)} aria-current={page === props.page ? "page" : undefined}>
               {text.app.nav[page]}

@@ -21,7 +21,12 @@ export interface AccessRequest {
 
 /** Exchanges the secret of a shared link for a key, without using or setting a cookie. */
 export async function unlockLink(key: string, password?: string): Promise<string> {
-  const { token } = await request<SignInResponse>("POST", "/api/v1/sign-in", { body: { key, password } }, withoutCookies());
+  const { token } = await request<SignInResponse>(
+    "POST",
+    "/api/v1/sign-in",
+    { body: { key, password } },
+    withoutCookies(encodeURIComponent(key)),
+  );
   return token ?? key;
 }
 

@@ -5,6 +5,7 @@ import { text } from "../text";
 import type { AnalysisKind, AnalysisRequest, AnalysisResponse } from "./analyses";
 import { ConsistencyTokens, type TokenRequest } from "./consistency_tokens";
 import type { Forecast, ForecastQuery } from "./forecast";
+import type { GuestScope } from "./generated";
 import { hasStatus, invalid, jsonRequest, type Method, type RequestOptions, request, send, type Transport } from "./http";
 import { retryIfQueued } from "./queued";
 import type { Erasure, Ring, RingSnapshot, Status } from "./ring";
@@ -39,6 +40,11 @@ export class Client {
   /** True for a shared link, a public dashboard and the embedded view. */
   get isGuest(): boolean {
     return this.options.isGuest === true || this.account.scope === "link";
+  }
+
+  /** The limits of a guest. Members, keys and older links have none. */
+  get guestScope(): GuestScope | undefined {
+    return this.account.guest_scope;
   }
 
   get rights(): Rights {

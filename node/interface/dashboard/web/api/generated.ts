@@ -8,7 +8,7 @@ export type AccountLinkDocument = {
   offer: InvitationOffer | null;
 };
 
-export type AccountLinkKind = "setup" | "sign_up" | "reset" | "second_factor" | "invitation";
+export type AccountLinkKind = "setup" | "sign_up" | "reset" | "second_factor" | "invitation" | "email_change" | "recipient";
 
 export type AccountLinkResult = {
   site: string | null;
@@ -494,6 +494,12 @@ export type DroppedEventDocument = {
   reason: string;
 };
 
+export type EmailChange = {
+  email: string;
+  password?: string | null;
+  totp?: string | null;
+};
+
 export type EmailLinkRequest = {
   email: string;
   language?: UserLanguage;
@@ -542,7 +548,7 @@ export type ErrorBody = {
   kind: string;
 };
 
-export type ErrorCode = "wrong_password" | "totp_required" | "wrong_totp" | "link_password_required" | "too_many_attempts" | "sign_in_again" | "weak_password" | "invalid_email" | "email_taken" | "invalid_link" | "wrong_recipient" | "sign_up_closed" | "no_mail" | "last_owner" | "team_has_sites" | "domain_taken" | "domain_not_proved" | "limit_reached";
+export type ErrorCode = "wrong_password" | "totp_required" | "wrong_totp" | "link_password_required" | "too_many_attempts" | "sign_in_again" | "weak_password" | "invalid_email" | "email_taken" | "invalid_link" | "wrong_recipient" | "sign_up_closed" | "no_mail" | "last_owner" | "team_has_sites" | "domain_taken" | "domain_not_proved" | "limit_reached" | "sso_required" | "not_shared";
 
 export type EventBatchBody = {
   events: EventInput[];
@@ -882,6 +888,14 @@ export type GroupMoveDocument = {
   to: number[];
 };
 
+export type GuestReport = "pages" | "sources" | "locations" | "devices" | "audience" | "goals" | "products" | "properties" | "search_terms" | "funnels" | "retention" | "realtime" | "forecast" | "annotations";
+
+export type GuestScope = {
+  hide_sales?: boolean;
+  reports?: GuestReport[];
+  segment?: number | null;
+};
+
 export type HealthDocument = {
   ingest?: string;
   status: string;
@@ -966,6 +980,21 @@ export type HealthSummaryDocument = {
   exit_code: number;
   findings?: HealthFindingDocument[];
   text: string;
+};
+
+export type Holding = {
+  ends: boolean;
+  id: number;
+  kind: HoldingKind;
+  name: string;
+  person: string;
+  site: string;
+};
+
+export type HoldingKind = "role" | "team_role" | "key" | "write_key" | "link" | "report" | "alert";
+
+export type HoldingList = {
+  holdings: Holding[];
 };
 
 export type IgnoredEventsDocument = {
@@ -1159,7 +1188,9 @@ export type LinkDocument = RecordOrigin & {
   expires: ApiTime | null;
   has_password?: boolean;
   name: string;
+  scope?: GuestScope;
   url?: string;
+  warning?: string;
 };
 
 export type LinkList = {
@@ -1369,6 +1400,7 @@ export type NewSharedLink = {
   expires_days?: number | null;
   name: string;
   password?: string | null;
+  scope?: GuestScope | null;
 };
 
 export type NewSignInLink = {
@@ -1441,6 +1473,7 @@ export type NotifierActivity = {
   notices: NotificationDocument[];
   problem: string | null;
   state: NotifierState;
+  unconfirmed?: string[];
 };
 
 export type NotifierState = "ok" | "firing" | "muted" | "paused";
@@ -1541,9 +1574,13 @@ export type QuotaLimits = {
   import_chunks?: number | null;
   keys?: number | null;
   may_claim_domains?: boolean | null;
+  notifications_per_hour?: number | null;
   realtime_streams?: number | null;
+  record_bytes?: number | null;
+  reports?: number | null;
   retention_days?: number | null;
   sign_in_links?: number | null;
+  sites?: number | null;
   sql_connections?: number | null;
   sql_statements?: number | null;
   subscriptions?: number | null;
@@ -1600,6 +1637,11 @@ export type RecoveryCodeList = {
 
 export type RemovedGoal = {
   id: TextId;
+};
+
+export type RemovedMember = {
+  holdings?: Holding[];
+  id: number;
 };
 
 export type RemovedRecord = {
@@ -1732,6 +1774,7 @@ export type SegmentsResult = {
 
 export type SessionDocument = {
   features: NodeFeature[];
+  guest_scope?: GuestScope;
   name: string;
   scope: CallerScope;
   site: string | null;
@@ -1754,6 +1797,7 @@ export type SignInOptions = {
   mail: boolean;
   sign_up: SignUpMode;
   sso: string | null;
+  sso_required?: boolean;
 };
 
 export type SignInRequest = {
@@ -1794,6 +1838,7 @@ export type SiteDocument = {
   excluded_hosts?: string[];
   excluded_paths?: string[];
   has_older_definitions?: boolean;
+  has_unlimited_guests?: boolean;
   id: TextId;
   ignored_referrers?: string[];
   keep_source: boolean;
@@ -1803,6 +1848,7 @@ export type SiteDocument = {
   paused: boolean;
   property_keys: string[];
   public?: boolean;
+  public_scope?: GuestScope;
   require_consent: boolean;
   role?: MemberRole;
   sales_need_key?: boolean;
@@ -1848,6 +1894,7 @@ export type SitePatch = {
   paused?: boolean | null;
   property_keys?: string[] | null;
   public?: boolean | null;
+  public_scope?: GuestScope | null;
   require_consent?: boolean | null;
   sales_need_key?: boolean | null;
   timezone?: string | null;
@@ -1855,16 +1902,19 @@ export type SitePatch = {
 };
 
 export type SiteTransfer = {
+  keep?: HoldingKind[];
   team: number;
 };
 
 export type SiteUsage = {
   events: number;
   events_per_month: number;
+  former?: boolean;
   month: string;
   pageviews: number;
   site: string;
   suspended: boolean;
+  team?: number;
 };
 
 export type SourceDocument = RecordOrigin & {
@@ -1889,6 +1939,10 @@ export type SourcePatch = {
 };
 
 export type SourceVendor = "ga4" | "ga4_property" | "segment" | "posthog" | "amplitude" | "mixpanel" | "snowplow" | "matomo" | "umami";
+
+export type SsoRedirect = {
+  url: string;
+};
 
 export type StateHashesDocument = {
   groups: GroupHashesDocument[];
@@ -2045,6 +2099,13 @@ export type TeamPage = {
   teams: TeamDocument[];
 };
 
+export type TeamUsage = {
+  events: number;
+  events_per_month: number;
+  suspended: boolean;
+  teams: number;
+};
+
 export type TextId = string;
 
 export type TotalsReceipt = {
@@ -2086,6 +2147,7 @@ export type UserDocument = {
   email: string;
   email_confirmed: boolean;
   has_password: boolean;
+  has_sso?: boolean;
   has_totp: boolean;
   id: number;
   language: UserLanguage;
@@ -2107,6 +2169,7 @@ export type UserPatch = {
   operator?: boolean | null;
   remove_totp?: boolean;
   sign_out?: boolean;
+  unlink_sso?: boolean;
 };
 
 export type VerificationDocument = {

@@ -1,5 +1,6 @@
 // Requests to the node that served this page, and the messages for their errors.
 
+import { basePath } from "../model/base_path";
 import { errorText } from "../text/errors";
 import { language } from "../text/language";
 import type { ErrorBody, ErrorCode } from "./generated";
@@ -65,7 +66,7 @@ export const jsonRequest = (method: Method, body: object, accept = "application/
 export async function send(path: string, request: RequestInit = {}): Promise<Response> {
   let response: Response;
   try {
-    response = await fetch(path, { ...request, cache: "no-store" });
+    response = await fetch(basePath + path, { ...request, cache: "no-store" });
   } catch (cause) {
     // A cancelled request keeps its abort error. A timeout counts as a missing response.
     if (request.signal?.aborted && request.signal.reason.name !== "TimeoutError") throw cause;
@@ -75,13 +76,33 @@ export async function send(path: string, request: RequestInit = {}): Promise<Res
   throw await toApiError(response);
 }
 
-/** Returns a transport that neither sends nor stores cookies. It authenticates with `key`, if there is one. */
+/** Becomes true when a proxy has asked for its own credentials. */
+let needsProxyLogin = false;
+
+/**
+ * Returns a transport that authenticates with `key`, and neither uses nor changes the session.
+ *
+ * Omitting the cookies also omits a proxy's password. Behind such a proxy, the key goes into `X-Ringtail-Key`, which makes the node ignore
+ * the cookies. That header is not the default, because older nodes do not know it.
+ */
 export const withoutCookies =
-  (key?: string): Transport =>
-  (path, request) => {
-    const headers = new Headers(request.headers);
-    if (key) headers.set("Authorization", "Bearer " + key);
-    return send(path, { ...request, headers, credentials: "omit" });
+  (key: string): Transport =>
+  async (path, request) => {
+    const sendWith = (name: string, value: string, credentials: RequestCredentials): Promise<Response> => {
+      const headers = new Headers(request.headers);
+      headers.set(name, value);
+      return send(path, { ...request, headers, credentials });
+    };
+    if (!needsProxyLogin) {
+      try {
+        return await sendWith("Authorization", "Bearer " + key, "omit");
+      } catch (error) {
+        // The node's own errors have a kind.
+        if (!(error instanceof ApiError && error.status === 401 && !error.kind)) throw error;
+        needsProxyLogin = true;
+      }
+    }
+    return sendWith("X-Ringtail-Key", key, "same-origin");
   };
 
 /** Converts an error response, using the node's message if the body has one. */

@@ -16,7 +16,7 @@ export type Site = api.SiteDocument;
 
 /** The code of a sign-in link, or the secret of a key or shared link. */
 export type Secret = Required<Pick<api.SignInRequest, "code">> | Required<Pick<api.SignInRequest, "key">>;
-export type Account = View<api.SessionDocument, "name" | "scope" | "site" | "user", { features?: api.NodeFeature[] }>;
+export type Account = View<api.SessionDocument, "name" | "scope" | "site" | "user" | "guest_scope", { features?: api.NodeFeature[] }>;
 
 /** The records of a site, by their names in the API. */
 export interface Kept {

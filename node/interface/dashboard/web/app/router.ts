@@ -2,7 +2,12 @@
 
 import { createSignal } from "solid-js";
 import { takeCredential } from "../model/address";
+import { basePath, withoutBase } from "../model/base_path";
 import { readRoute } from "../model/routes";
+
+// A node that is opened without its proxy also serves every page below the base path.
+const startPath = basePath + (withoutBase(location.pathname) ?? location.pathname);
+if (startPath !== location.pathname) history.replaceState(null, "", startPath + location.search + location.hash);
 
 const [url, setUrl] = createSignal(new URL(location.href));
 

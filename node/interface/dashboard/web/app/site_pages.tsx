@@ -7,8 +7,10 @@ import { LinkPassword } from "../auth/link_password";
 import { Prompt, usePageTitle } from "../kit/layout";
 import { createLoad, Loading } from "../kit/load";
 import { readAddress, readPageOptions, type View, writeAddress } from "../model/address";
+import { basePath } from "../model/base_path";
+import { showsPage } from "../model/guest_scope";
 import type { Rights } from "../model/rights";
-import { isAnalysisPage, paths, type ReportPage, type Route, reportPages, type SitePage } from "../model/routes";
+import { analysisPages, isAnalysisPage, paths, type ReportPage, type Route, reportPages, type SitePage } from "../model/routes";
 import { appText } from "../text/app";
 import { Match, Show } from "../view/conditional";
 import { ClientProvider, useClient, useSession } from "../view/session";
@@ -18,6 +20,7 @@ import { lazyPage } from "./lazy";
 import { NoAccess, PageFailed } from "./messages";
 import { isEmbedded, navigate, url } from "./router";
 import { Shell } from "./shell";
+import { SiteReloadProvider } from "./site_reload";
 
 type SiteRoute = Extract<Route, { page: "site" }>;
 
@@ -42,9 +45,10 @@ const reportTab = (view: ReportPage): SiteTab => ({
   isAllowed: () => true,
 });
 
-const tabs: SiteTab[] = [
+/** `firstAnalysis` is the page that the Explore tab opens. */
+const siteTabs = (firstAnalysis: ReportPage): SiteTab[] => [
   ...(["dashboard", "sales", "audience", "content"] as const).map(reportTab),
-  { ...reportTab("funnels"), label: appText.nav.explore },
+  { ...reportTab(firstAnalysis), label: appText.nav.explore },
   { ...reportTab("visits"), isAllowed: (rights) => rights.canRead },
   { view: "setup", label: appText.nav.setup, path: paths.setup, isAllowed: (rights) => rights.canRead },
   { view: "settings", label: appText.nav.settings, path: paths.settings, isAllowed: (rights) => rights.canEdit },
@@ -75,7 +79,12 @@ export function SitePages(props: { route: SiteRoute }) {
     untrack(() => {
       if (!found || found.site.domain === domain()) return;
       renamed = found;
-      navigate(url().pathname.replace(/^\/[^/]+/, paths.site(found.site.domain)) + url().search, { replace: true });
+      navigate(
+        url()
+          .pathname.slice(basePath.length)
+          .replace(/^\/[^/]+/, paths.site(found.site.domain)) + url().search,
+        { replace: true },
+      );
     });
   });
   const onSite = (site: Site): void => {
@@ -92,7 +101,9 @@ export function SitePages(props: { route: SiteRoute }) {
             {(client) => (
               <ClientProvider value={client.forSite(() => found().site)}>
                 <Show when={!isEmbedded} fallback={<Embedded site={found().site} />}>
-                  <SiteView route={props.route} site={found().site} isPublic={found().isPublic} onSite={onSite} />
+                  <SiteReloadProvider value={access.reload}>
+                    <SiteView route={props.route} site={found().site} isPublic={found().isPublic} onSite={onSite} />
+                  </SiteReloadProvider>
                 </Show>
               </ClientProvider>
             )}
@@ -120,8 +131,11 @@ export function SitePages(props: { route: SiteRoute }) {
 
 function SiteView(props: { route: SiteRoute; site: Site; isPublic: boolean; onSite: (site: Site) => void }) {
   const client = useClient();
+  const isShared = (page: SitePage): boolean => showsPage(client.guestScope, page);
+  const firstAnalysis = analysisPages.find(isShared) ?? "funnels";
+  const tabs = siteTabs(firstAnalysis).filter((tab) => isShared(tab.view));
   const allowed = createMemo(() => tabs.filter((tab) => tab.isAllowed(client.rights)));
-  const current = (): SitePage => (isAnalysisPage(props.route.view) ? "funnels" : props.route.view);
+  const current = (): SitePage => (isAnalysisPage(props.route.view) ? firstAnalysis : props.route.view);
   const isAllowed = (): boolean => allowed().some(({ view }) => view === current());
   const report = (): ReportPage | undefined => reportPages.find((page) => page === props.route.view);
   // The period stays selected, but filters and goals belong to one site.
@@ -148,6 +162,9 @@ function SiteView(props: { route: SiteRoute; site: Site; isPublic: boolean; onSi
       <Show when={props.site.id} keyed>
         {(_id) => (
           <Switch>
+            <Match when={report() && !isShared(props.route.view)}>
+              <Prompt title={appText.notShared} hint={appText.notSharedHint} />
+            </Match>
             <Match when={!isAllowed()}>
               <NoAccess title={appText.forEditors} />
             </Match>

@@ -1,8 +1,9 @@
 // The page `/-/link#TOKEN`. It inspects the link and shows the form for its kind.
 
 import { createMemo, createSignal, Switch } from "solid-js";
-import type { AccountLinkDocument, AccountLinkResult, AccountLinkUse, InvitationOffer } from "../api/generated";
+import type { AccountLinkDocument, AccountLinkResult, AccountLinkUse, InvitationOffer, SignInOptions, SsoRedirect } from "../api/generated";
 import { hasStatus, request } from "../api/http";
+import { signInOptions } from "../api/sign_in";
 import { PageFailed } from "../app/messages";
 import { navigate, url } from "../app/router";
 import { Field } from "../kit/fields";
@@ -12,10 +13,12 @@ import { createLoad, Loading } from "../kit/load";
 import { plainName } from "../model/names";
 import { paths, safeNext } from "../model/routes";
 import { appText } from "../text/app";
+import { errorText } from "../text/errors";
 import { language } from "../text/language";
 import { Match, Show } from "../view/conditional";
 import { useSession } from "../view/session";
 import { SignIn } from "../view/sign_in";
+import { Confirmation } from "./confirmation";
 import { adoptCookie, CodeField, compactCode, EmailField, NewPasswordField } from "./fields";
 import { linkText as text } from "./link_text";
 import { recall, remember } from "./return";
@@ -24,14 +27,19 @@ import { signInText } from "./text";
 interface LinkProps {
   token: string;
   link: AccountLinkDocument;
+  options: SignInOptions;
 }
 
 export default function AccountLink() {
-  const token = createMemo(() => url().hash.slice(1) || recall("invitation"));
+  const token = createMemo(() => url().hash.slice(1));
   const inspected = createLoad(async (signal): Promise<LinkProps | null> => {
-    const body = { token: token() ?? "" };
+    const body = { token: token() };
     try {
-      return { ...body, link: await request<AccountLinkDocument>("POST", "/api/v1/account-links/inspect", { body, signal }) };
+      const [link, options] = await Promise.all([
+        request<AccountLinkDocument>("POST", "/api/v1/account-links/inspect", { body, signal }),
+        signInOptions(signal),
+      ]);
+      return { ...body, link, options };
     } catch (error) {
       if (hasStatus(error, 400, 404)) return null;
       throw error;
@@ -44,13 +52,22 @@ export default function AccountLink() {
       </Match>
       <Match when={inspected.error()}>{(message) => <PageFailed hint={message()} />}</Match>
       <Match when={inspected.value()} keyed>
-        {(found) => (found.link.offer ? <Invitation {...found} hint={describe(found.link.offer)} /> : <LinkForm {...found} />)}
+        {(found) => <ValidLink {...found} />}
       </Match>
     </Switch>
   );
 }
 
+function ValidLink(props: LinkProps) {
+  const { kind, offer, email } = props.link;
+  if (kind === "email_change" || kind === "recipient") return <Confirmation kind={kind} token={props.token} email={email ?? ""} />;
+  if (offer) return <Invitation {...props} hint={describe(offer)} />;
+  if (props.options.sso_required && (kind === "sign_up" || kind === "reset")) return <SignIn hint={errorText.codes.sso_required} />;
+  return <LinkForm {...props} />;
+}
+
 function InvalidLink() {
+  const options = createLoad(signInOptions);
   const session = useSession();
   return (
     <Prompt title={text.invalidTitle} hint={text.invalidHint}>
@@ -58,9 +75,11 @@ function InvalidLink() {
         <a class="button primary" href={paths.home}>
           {session.user() ? appText.showSites : appText.signIn}
         </a>
-        <a class="button" href={paths.forgotPassword}>
-          {text.newLink}
-        </a>
+        <Show when={!options.isLoading() && !options.value()?.sso_required}>
+          <a class="button" href={paths.forgotPassword}>
+            {text.newLink}
+          </a>
+        </Show>
       </div>
     </Prompt>
   );
@@ -75,15 +94,12 @@ function describe({ team, site, role, transfer, invited_by }: InvitationOffer): 
 /** Leaves the page after its link was used. */
 function finish(link: AccountLinkDocument, result: AccountLinkResult): void {
   const next = link.kind === "sign_up" ? paths.newSite : link.kind === "second_factor" ? safeNext(recall("next")) : paths.home;
-  if (link.kind === "invitation") remember("invitation", null);
   navigate(result.site ? paths.site(result.site) : next, { replace: true });
 }
 
 function Invitation(props: LinkProps & { hint: string }) {
   const session = useSession();
-  const [isSigningIn, setSigningIn] = createSignal(!props.link.creates_account);
-  // Single sign-on returns to this page without the fragment.
-  remember("invitation", props.token);
+  const [isSigningIn, setSigningIn] = createSignal(!props.link.creates_account || !!props.options.sso_required);
   const accept = async (): Promise<void> =>
     finish(props.link, await request("POST", "/api/v1/account/invitations", { body: { token: props.token } }));
   const isForOther = (): boolean => props.link.email !== null && props.link.email !== session.user()?.email;
@@ -105,10 +121,25 @@ function Invitation(props: LinkProps & { hint: string }) {
           hint={props.hint}
           email={props.link.email ?? ""}
           signUpHint={text.openAgain}
+          ssoButton={<InvitedSso {...props} />}
           onSignUp={props.link.creates_account ? () => setSigningIn(false) : undefined}
         />
       </Match>
     </Switch>
+  );
+}
+
+/** Accepts an invitation through the single sign-on provider. */
+function InvitedSso(props: LinkProps) {
+  const start = async (): Promise<void> => {
+    const site = props.link.offer?.site;
+    remember("next", site ? paths.site(site) : null);
+    location.assign((await request<SsoRedirect>("POST", "/api/v1/sso/invitation", { body: { token: props.token } })).url);
+  };
+  return (
+    <ActionButton class={props.options.sso_required ? "primary" : ""} onClick={start}>
+      {signInText.sso(props.options.sso ?? "")}
+    </ActionButton>
   );
 }
 
@@ -137,6 +168,12 @@ function LinkForm(props: LinkProps & { hint?: string; onSignIn?: () => void }) {
   };
   return (
     <Prompt title={text.titles[link.kind]} hint={props.hint ?? hints[link.kind]}>
+      <Show when={link.offer && props.options.sso}>
+        <div class="actions">
+          <InvitedSso {...props} />
+        </div>
+        <p class="divider">{signInText.or}</p>
+      </Show>
       <Form submit={text.submit[link.kind]} onSubmit={submit}>
         <Show when={needsPassword}>
           <EmailField value={email()} onInput={setEmail} readOnly={link.email !== null} autofocus={link.email === null} />

@@ -8,6 +8,7 @@ import { Form } from "../kit/form";
 import { Notice, Prompt } from "../kit/layout";
 import { createLoad, Loaded } from "../kit/load";
 import { paths } from "../model/routes";
+import { errorText } from "../text/errors";
 import { language } from "../text/language";
 import { Show } from "../view/conditional";
 import { EmailField } from "./fields";
@@ -21,7 +22,8 @@ export default function MailLink(props: { purpose: keyof typeof routes }) {
   const [email, setEmail] = createSignal("");
   const [isSent, setSent] = createSignal(false);
   const own = text[props.purpose];
-  const isAvailable = (options?: SignInOptions): boolean => (props.purpose === "signUp" ? options?.sign_up === "open" : !!options?.mail);
+  const isAvailable = (options?: SignInOptions): boolean =>
+    !options?.sso_required && (props.purpose === "signUp" ? options?.sign_up === "open" : !!options?.mail);
   const submit = async (): Promise<void> => {
     await request("POST", routes[props.purpose], { body: { email: email(), language } });
     setSent(true);
@@ -31,7 +33,10 @@ export default function MailLink(props: { purpose: keyof typeof routes }) {
     <Prompt title={isSent() ? text.sentTitle : own.title} hint={hint()}>
       <Loaded load={options}>
         {(options) => (
-          <Show when={isAvailable(options())} fallback={<Notice>{own.unavailable}</Notice>}>
+          <Show
+            when={isAvailable(options())}
+            fallback={<Notice>{options().sso_required ? errorText.codes.sso_required : own.unavailable}</Notice>}
+          >
             <Show
               when={isSent()}
               fallback={

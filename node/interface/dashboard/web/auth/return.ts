@@ -1,6 +1,6 @@
 // Remembers values in this browser tab while the user is away at the single sign-on provider.
 
-type Name = "next" | "invitation";
+type Name = "next";
 
 export function remember(name: Name, value: string | null): void {
   try {

@@ -5,7 +5,6 @@ import { type Client, hasCode, hasStatus, invalid, sitePath } from "../api/clien
 import type { DomainClaimDocument, NewSite, SiteDocument, TeamDocument, TeamPage } from "../api/generated";
 import { signInOptions } from "../api/sign_in";
 import { navigate, url } from "../app/router";
-import { CopyField } from "../kit/copy";
 import { Field, Select } from "../kit/fields";
 import { Form } from "../kit/form";
 import { Card, Notice, Page } from "../kit/layout";
@@ -17,6 +16,7 @@ import { paths } from "../model/routes";
 import { appText } from "../text/app";
 import { Show } from "../view/conditional";
 import { useClient } from "../view/session";
+import { ProofFields } from "./proof_fields";
 import { homeText as text } from "./text";
 
 const teamsMax = 1_000;
@@ -137,9 +137,7 @@ function Proof(props: Claim & { onVerify: () => Promise<void>; onCancel: () => v
           </button>
         }
       >
-        <CopyField label={own.code} value={props.proof.token} />
-        <CopyField label={own.dns} value={props.proof.dns_name} hint={own.dnsHint} />
-        <CopyField label={own.file} value={props.proof.file_url} hint={own.fileHint} />
+        <ProofFields proof={props.proof} />
       </Form>
     </Card>
   );

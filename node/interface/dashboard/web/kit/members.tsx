@@ -1,7 +1,7 @@
 // The members and open invitations of a team or site.
 
 import { createSignal, For } from "solid-js";
-import type { InvitationDocument, InvitationList, MemberDocument, MemberPage, MemberRole } from "../api/generated";
+import type { HoldingKind, InvitationDocument, InvitationList, MemberDocument, MemberPage, MemberRole } from "../api/generated";
 import { signInOptions } from "../api/sign_in";
 import { formatDate } from "../model/times";
 import { appText } from "../text/app";
@@ -9,6 +9,7 @@ import { createAttempt } from "../view/attempt";
 import { Show } from "../view/conditional";
 import { useClient } from "../view/session";
 import { Confirm, ConfirmButton } from "./confirm";
+import { HoldingsDialog } from "./holdings";
 import { InviteDialog, roleOptions } from "./invite";
 import { Card, Name, Tag } from "./layout";
 import { createLoad } from "./load";
@@ -92,6 +93,7 @@ function Member(props: MembersProps & { member: MemberDocument; list: Paged<Memb
   const path = `${props.path}/members/${member.id}`;
   const isCaller = member.id === client.account.user?.id;
   const [role, setRole] = createSignal(member.role);
+  const [isRemoving, setRemoving] = createSignal(false);
   const [demotion, setDemotion] = createSignal<MemberRole | null>(null);
   const { attempt, ErrorMessage } = createAttempt();
   const save = async (role: MemberRole): Promise<void> => {
@@ -104,8 +106,8 @@ function Member(props: MembersProps & { member: MemberDocument; list: Paged<Memb
     else await attempt(() => save(chosen));
     select.value = role();
   };
-  const remove = async (): Promise<void> => {
-    await client.request("DELETE", path);
+  const remove = async (keep: HoldingKind[]): Promise<void> => {
+    await client.request("DELETE", path, { query: { keep: keep.join() } });
     props.list.update((members) => members.filter(({ id }) => id !== member.id));
   };
   return (
@@ -130,16 +132,9 @@ function Member(props: MembersProps & { member: MemberDocument; list: Paged<Memb
     >
       <Show when={props.canManage} fallback={<span class="muted">{appText.roles[role()]}</span>}>
         <Show when={!isCaller}>
-          <ConfirmButton
-            quiet
-            button={text.remove}
-            label={text.removeLabel(member.email)}
-            title={text.removeLabel(member.email)}
-            confirm={text.remove}
-            onConfirm={remove}
-          >
-            <p>{text.removeHint}</p>
-          </ConfirmButton>
+          <button type="button" class="quiet" aria-label={text.removeLabel(member.email)} onClick={() => setRemoving(true)}>
+            {text.remove}
+          </button>
         </Show>
         <select aria-label={text.roleOf(member.email)} onChange={(event) => void choose(event.currentTarget)}>
           <For each={roleOptions}>
@@ -150,6 +145,18 @@ function Member(props: MembersProps & { member: MemberDocument; list: Paged<Memb
             )}
           </For>
         </select>
+      </Show>
+      <Show when={isRemoving()}>
+        <HoldingsDialog
+          title={text.removeLabel(member.email)}
+          submit={text.remove}
+          path={`${path}/holdings`}
+          detail="site"
+          onSubmit={remove}
+          onClose={() => setRemoving(false)}
+        >
+          <p>{text.removeHint}</p>
+        </HoldingsDialog>
       </Show>
       <Show when={demotion()}>
         {(chosen) => (

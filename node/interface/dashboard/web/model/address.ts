@@ -1,6 +1,7 @@
 // The URL holds the entire view, so views can be linked and the back button works.
 
 import type { Secret } from "../api/types";
+import { withoutBase } from "./base_path";
 import { isDay } from "./dates";
 import { type Filter, readFilters, writeFilter } from "./filters";
 import { type MetricName, metricNames } from "./metrics";
@@ -34,7 +35,7 @@ export const defaultPeriod: Period = { name: "28d" };
 export function readAddress(url: URL): View {
   const parameter = (name: string): string => url.searchParams.get(name) ?? "";
   return {
-    domain: readDomain(url.pathname),
+    domain: readDomain(withoutBase(url.pathname) ?? ""),
     period: readPeriod(parameter("period"), parameter("from"), parameter("to")),
     comparison: oneOf(comparisons, parameter("compare")) ?? "previous_period",
     metric: oneOf(metricNames, parameter("metric")) ?? null,

@@ -100,6 +100,8 @@ export interface SiteFeatures {
   hasGoal: boolean;
   /** Whether that goal is the built-in one, which is an order. */
   hasOrderGoal?: boolean;
+  /** Whether the caller is a guest whose filters cannot select the visits with a purchase. */
+  isLimited?: boolean;
   /** How the sales of a period with orders are counted. It is absent for other periods. */
   basis?: OrderScope | "events" | undefined;
 }
@@ -115,7 +117,8 @@ export const conversionScope = ({ hasOrderGoal }: SiteFeatures): MetricScope => 
 
 /** Returns the metrics of a site's overview, most important first. */
 export function metricsOf(features: SiteFeatures): Metric[] {
-  const scopes: MetricScope[] = features.hasOrderGoal ? ["buyers", "conversion"] : ["goal"];
+  const ofOrders: MetricScope[] = features.isLimited ? ["buyers"] : ["buyers", "conversion"];
+  const scopes: MetricScope[] = features.hasOrderGoal ? ofOrders : ["goal"];
   const [traffic, goal] = [metricsInScope("all"), features.hasGoal ? scopes.flatMap(metricsInScope) : []];
   return features.hasSales ? [salesMetric(features), ...goal, ...traffic] : traffic.toSpliced(1, 0, ...goal);
 }

@@ -118,7 +118,8 @@ const orderBuyersColumn = (dimension: string): Column =>
 /** Returns the columns of a tab. */
 export function columnsOf({ dimension, extraColumn, sales: salesFilter, columns: fixed }: Tab, features: SiteFeatures): Column[] {
   if (fixed) return fixed;
-  const { hasSales, hasGoal } = features;
+  const { hasSales, hasGoal, isLimited } = features;
+  const goal: ColumnName[] = isLimited && features.hasOrderGoal ? ["buyers"] : ["buyers", "conversion"];
   const sales: ColumnName[] = hasSales ? ["sales"] : [];
   const names = (): ColumnName[] => {
     if (salesFilter) return ["orders", "sales"];
@@ -126,9 +127,9 @@ export function columnsOf({ dimension, extraColumn, sales: salesFilter, columns:
     if (propertyKey(dimension) !== null) return ["visitors", "events", ...sales];
     // Pages have no sales column, because revenue usually arrives with an event on another page.
     if (isEventDimension(dimension))
-      return ["visitors", "pageviews", "time_on_page", "scroll_depth", ...(hasGoal ? (["buyers"] as const) : [])];
+      return ["visitors", "pageviews", "time_on_page", "scroll_depth", ...(hasGoal && !isLimited ? (["buyers"] as const) : [])];
     if (!hasSales && !hasGoal) return extraColumn ? ["visitors", extraColumn] : ["visitors"];
-    return ["visitors", ...(hasGoal ? (["buyers", "conversion"] as const) : []), ...sales];
+    return ["visitors", ...(hasGoal ? goal : []), ...sales];
   };
   const overrides = {
     sales: salesColumn(features),
@@ -183,13 +184,15 @@ interface ResponseRow {
 export interface Table {
   columns: Column[];
   rows: ResponseRow[];
+  /** Whether small groups are hidden, so that a missing row does not mean zero. */
+  hidesRows?: boolean;
 }
 
 /** Joins tables by dimension value in the order of `primary`. The remainder row comes last. */
 export function listRows(dimension: string, primary: Table, ...secondaries: (Table | null)[]): ListRow[] {
   const indexed = secondaries.map((table) => ({ table, rows: new Map(table?.rows.map((row) => [row.dimensions[0] ?? "", row])) }));
   const cellsOf = (table: Table | null, row: ResponseRow | undefined): [ColumnName, Value][] =>
-    table?.columns.map((column, at) => [column.name, row?.metrics[at] ?? (row ? null : emptyOf(column))]) ?? [];
+    table?.columns.map((column, at) => [column.name, row?.metrics[at] ?? (row || table.hidesRows ? null : emptyOf(column))]) ?? [];
   const changeOf = (table: Table | null, row: ResponseRow | undefined): Pick<ListRow, "change" | "isSignificant"> | null => {
     const at = table?.columns.findIndex(isComparedColumn) ?? -1;
     const before = numberOf(row?.comparison?.metrics[at]);

@@ -1,5 +1,7 @@
 // The pages of the application and their URLs.
 
+import { basePath, withoutBase } from "./base_path";
+
 /** The pages of the Explore tab. */
 export const analysisPages = ["funnels", "journeys", "retention", "attribution", "compare", "experiments"] as const;
 
@@ -19,19 +21,22 @@ export type Route =
 
 const withSection = (path: string, section: string): string => (section ? `${path}/${section}` : path);
 
+const home = basePath + "/";
+
 export const paths = {
-  home: "/",
-  signUp: "/-/sign-up",
-  forgotPassword: "/-/forgot-password",
-  link: "/-/link",
-  newSite: "/-/sites/new",
-  teams: "/-/teams",
-  signIn: (next = "/"): string => "/-/sign-in" + (next === "/" ? "" : "?next=" + encodeURIComponent(next)),
-  account: (section = ""): string => withSection("/-/account", section),
-  admin: (section = ""): string => withSection("/-/admin", section),
+  home,
+  signUp: basePath + "/-/sign-up",
+  forgotPassword: basePath + "/-/forgot-password",
+  link: basePath + "/-/link",
+  newSite: basePath + "/-/sites/new",
+  teams: basePath + "/-/teams",
+  signIn: (next = home): string => basePath + "/-/sign-in" + (next === home ? "" : "?next=" + encodeURIComponent(next)),
+  account: (section = ""): string => withSection(basePath + "/-/account", section),
+  admin: (section = ""): string => withSection(basePath + "/-/admin", section),
   quota: (domain: string): string => `${paths.admin("quotas")}?site=${encodeURIComponent(domain)}`,
-  team: (id: number, section = ""): string => withSection(`/-/teams/${id}`, section),
-  site: (domain: string): string => "/" + encodeURIComponent(domain),
+  teamQuota: (id: number): string => `${paths.admin("quotas")}?team=${id}`,
+  team: (id: number, section = ""): string => withSection(`${basePath}/-/teams/${id}`, section),
+  site: (domain: string): string => home + encodeURIComponent(domain),
   report: (domain: string, page: ReportPage): string => paths.site(domain) + (page === "dashboard" ? "" : `/-/${page}`),
   setup: (domain: string): string => `${paths.site(domain)}/-/setup`,
   settings: (domain: string, section = ""): string => withSection(`${paths.site(domain)}/-/settings`, section),
@@ -40,9 +45,11 @@ export const paths = {
 const unknown: Route = { page: "unknown" };
 
 export function readRoute(url: URL): Route {
+  const path = withoutBase(url.pathname);
+  if (path === null) return unknown;
   let parts: string[];
   try {
-    parts = url.pathname.split("/").filter(Boolean).map(decodeURIComponent);
+    parts = path.split("/").filter(Boolean).map(decodeURIComponent);
   } catch {
     // The path has an invalid escape sequence.
     return unknown;
@@ -69,16 +76,16 @@ function readSiteRoute(domain: string, [separator, view, section = "", ...rest]:
   return known && (known === "settings" || !section) ? { page: "site", domain, view: known, section } : unknown;
 }
 
-/** Returns the path and query of `next` if it is a page of this application, and `/` otherwise. */
+/** Returns the path and query of `next` if it is a page of this application, and the home page otherwise. */
 export function safeNext(next: string | null): string {
   const base = "http://application.invalid";
-  if (!next?.startsWith("/")) return "/";
+  if (!next?.startsWith("/")) return home;
   try {
     const url = new URL(next, base);
     // A path such as `/.//example.org` is normalized to `//example.org`, which names another host.
     const isLocal = url.origin === base && !url.pathname.startsWith("//");
-    return isLocal && !["unknown", "sign-in", "sign-up"].includes(readRoute(url).page) ? url.pathname + url.search : "/";
+    return isLocal && !["unknown", "sign-in", "sign-up"].includes(readRoute(url).page) ? url.pathname + url.search : home;
   } catch {
-    return "/";
+    return home;
   }
 }

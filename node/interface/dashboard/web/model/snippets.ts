@@ -6,7 +6,7 @@ export type TrackerOption = (typeof trackerOptions)[number];
 
 /** The site that a snippet reports to. */
 export interface Target {
-  /** The origin that serves the tracker. */
+  /** The origin that serves the tracker, followed by the base path. */
   origin: string;
   domain: string;
   needsConsent: boolean;

@@ -13,6 +13,7 @@ import type { ReportProps } from "../view/dashboard_state";
 import { Panel } from "../view/panel";
 import { RatingMark } from "../view/rating";
 import { createReport } from "../view/report";
+import { useClient } from "../view/session";
 import { Explain } from "../visits/explain";
 import { LoadTimes } from "./load_times";
 import { Missing, UnlessExpired } from "./parts";
@@ -33,7 +34,9 @@ const missingTab: Tab = {
 
 export default function Content(props: ReportProps) {
   const { context, filters, refresh, panelProps, profile } = props.state;
-  const contextFor = (dimension: string) => ({ ...context(), visitFilters: toContentFilters(filters(), dimension) });
+  const { guestScope } = useClient();
+  const contextFor = (dimension: string) =>
+    guestScope ? context() : { ...context(), visitFilters: toContentFilters(filters(), dimension) };
   const speed = createReport(() => {
     const { site_id, date_range, visitFilters, compare } = contextFor("event:page");
     // With the comparison, this query fails for expired days whenever the lists do.
@@ -46,8 +49,11 @@ export default function Content(props: ReportProps) {
     };
   }, refresh.refreshTick);
   const values = createMemo(() => speed.response()?.results[0]?.metrics.map((value) => numberOf(value)) ?? []);
+  const hasSpeed = (): boolean => values().some((value) => value !== null);
   createEffect(() => hasCustomEvent(profile().events) && props.state.loadPropertyKeys());
-  const customSearch = () => findCustomEvent("search", profile());
+  // These events need filters and rare values that a guest does not get.
+  const customEvent = (kind: "search" | "lcp") => (guestScope ? null : findCustomEvent(kind, profile()));
+  const customSearch = () => customEvent("search");
   const searches = createReport(() => {
     const { site_id, date_range } = context();
     return customSearch() && { site_id, date_range, filters: searchTab.filters ?? [], metrics: ["events"] };
@@ -75,40 +81,42 @@ export default function Content(props: ReportProps) {
         {list("search", shownSearchTab)}
         {list("missing", () => missingTab)}
       </div>
-      <header class="report-heading">
-        <h2>{text.names.speed}</h2>
-        <p class="muted">{text.speedHint}</p>
-      </header>
-      <Show when={!speed.error()} fallback={<Failure message={speed.error() ?? ""} onRetry={refresh.now} />}>
-        <Show
-          when={values().some((value) => value !== null)}
-          fallback={
-            <LoadTimes
-              {...panelProps}
-              context={contextFor("event:page")}
-              source={speed.response() && findCustomEvent("lcp", profile())}
-              fallback={
-                <div class="card">{speed.response() ? <Missing domain={props.site.domain} text={text.empty.speed} /> : <Loading />}</div>
-              }
-            />
-          }
-        >
-          <dl class="card vitals">
-            <For each={vitals}>
-              {(name, at) => <VitalTile name={name} filters={contextFor("event:page").visitFilters} value={values()[at()] ?? null} />}
-            </For>
-          </dl>
-          <div class="panels is-speed">
-            <Panel
-              {...panelProps}
-              context={contextFor("event:page")}
-              name="speed"
-              label={text.names.speed}
-              tabs={speedTabs}
-              isWide
-              hint={<For each={ratings}>{(rating) => <RatingMark rating={rating} isLabelled />}</For>}
-            />
-          </div>
+      <Show when={!guestScope || speed.error() || hasSpeed()}>
+        <header class="report-heading">
+          <h2>{text.names.speed}</h2>
+          <p class="muted">{text.speedHint}</p>
+        </header>
+        <Show when={!speed.error()} fallback={<Failure message={speed.error() ?? ""} onRetry={refresh.now} />}>
+          <Show
+            when={hasSpeed()}
+            fallback={
+              <LoadTimes
+                {...panelProps}
+                context={contextFor("event:page")}
+                source={speed.response() && customEvent("lcp")}
+                fallback={
+                  <div class="card">{speed.response() ? <Missing domain={props.site.domain} text={text.empty.speed} /> : <Loading />}</div>
+                }
+              />
+            }
+          >
+            <dl class="card vitals">
+              <For each={vitals}>
+                {(name, at) => <VitalTile name={name} filters={contextFor("event:page").visitFilters} value={values()[at()] ?? null} />}
+              </For>
+            </dl>
+            <div class="panels is-speed">
+              <Panel
+                {...panelProps}
+                context={contextFor("event:page")}
+                name="speed"
+                label={text.names.speed}
+                tabs={speedTabs}
+                isWide
+                hint={<For each={ratings}>{(rating) => <RatingMark rating={rating} isLabelled />}</For>}
+              />
+            </div>
+          </Show>
         </Show>
       </Show>
     </UnlessExpired>

@@ -4,6 +4,7 @@ import { createMemo, For, Switch } from "solid-js";
 import { CopyField } from "../kit/copy";
 import { Card, Notice } from "../kit/layout";
 import { Failure } from "../kit/load";
+import { shows } from "../model/guest_scope";
 import { metricsInScope, salesMetric } from "../model/metrics";
 import { type Column, columns, ordersColumn, salesColumn, type Tab } from "../model/panels";
 import { browserSale } from "../model/snippets";
@@ -36,6 +37,9 @@ const productTabs: Tab[] = [
   { dimension: "item:id", columns: productColumns, isInMenu: true },
 ];
 
+/** Views and carts are selected by the name of their event, which a guest may be unable to filter by. */
+const orderedProductTabs = productTabs.map((tab) => ({ ...tab, columns: productColumns.filter(({ scope }) => scope === "all") }));
+
 const breakdowns = [
   { name: "sources", dimensions: ["visit:source", "visit:channel", "visit:utm_campaign"] },
   { name: "places", dimensions: ["visit:country"] },
@@ -55,8 +59,10 @@ export default function Sales(props: ReportProps) {
           <Match when={orders.isLoading()}>
             <div class="card overview is-loading is-placeholder" />
           </Match>
-          <Match when={props.state.currencies().length > 0}>
-            <PurchaseReports {...props} />
+          <Match when={props.state.currencies().length > 0 || (features().isLimited && features().hasSales)}>
+            <Show when={features().isLimited} fallback={<PurchaseReports {...props} />}>
+              <RevenueReports {...props} />
+            </Show>
           </Match>
         </Switch>
       </UnlessExpired>
@@ -68,6 +74,7 @@ export default function Sales(props: ReportProps) {
 }
 
 function OrderReports(props: ReportProps) {
+  const { guestScope } = useClient();
   const { features, totals, panelProps } = props.state;
   const shown = createMemo(() => [ordersColumn, features().basis === "items" ? columns.units : columns.average, salesColumn(features())]);
   const tabs = (dimensions: string[]): Tab[] => dimensions.map((dimension) => ({ dimension, columns: shown() }));
@@ -81,7 +88,7 @@ function OrderReports(props: ReportProps) {
         <Panel
           {...panelProps}
           name="products"
-          tabs={productTabs}
+          tabs={shows(guestScope, "goals") ? productTabs : orderedProductTabs}
           menu={common.panels.moreSources}
           sorted="sales"
           isWide
@@ -133,6 +140,22 @@ function PurchaseReports(props: ReportProps) {
           {({ name, dimensions }, at) => (
             <Panel {...panelProps} name={name} tabs={tabs(dimensions)} sorted="sales" isWide={at() === 0} showsFlags />
           )}
+        </For>
+      </div>
+    </>
+  );
+}
+
+/** Replaces `PurchaseReports` for a guest, who cannot filter by amount. */
+function RevenueReports(props: ReportProps) {
+  const { totals, panelProps } = props.state;
+  const tabs = (dimensions: string[]): Tab[] => dimensions.map((dimension) => ({ dimension, columns: [columns.visitors, columns.sales] }));
+  return (
+    <>
+      <Overview {...props} metrics={[...metricsInScope("sales"), metricsInScope("all")[0]!]} totals={totals()} />
+      <div class="panels is-sales">
+        <For each={breakdowns}>
+          {({ name, dimensions }) => <Panel {...panelProps} name={name} tabs={tabs(dimensions)} sorted="sales" showsFlags />}
         </For>
       </div>
     </>

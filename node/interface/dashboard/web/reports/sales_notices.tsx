@@ -29,6 +29,7 @@ export default function SalesNotices(props: ReportProps) {
 function OrderNotices(props: ReportProps) {
   const { state } = props;
   const withRevenue = createReport(() => {
+    if (state.features().isLimited) return null;
     const { site_id, date_range } = state.context();
     return {
       site_id,

@@ -1,8 +1,9 @@
-// The pages of one team: its sites, members and settings.
+// The pages of one team: its sites, members, usage and settings.
 
 import { createMemo, createSignal, Switch } from "solid-js";
 import { hasStatus } from "../api/client";
 import type { SiteList, TeamDocument } from "../api/generated";
+import { lazyPage } from "../app/lazy";
 import { NoAccess, NotFound, PageFailed } from "../app/messages";
 import { navigate } from "../app/router";
 import { ConfirmButton } from "../kit/confirm";
@@ -18,6 +19,8 @@ import { appText } from "../text/app";
 import { Match, Show } from "../view/conditional";
 import { useClient } from "../view/session";
 import { teamText as text } from "./text";
+
+const Usage = lazyPage(() => import("./usage"));
 
 const teamPath = (id: number): string => `/api/v1/teams/${id}`;
 
@@ -46,6 +49,9 @@ export default function Team(props: { id: number; section: string }) {
             <Switch fallback={<Settings team={team()} isOwner={isOwner()} onTeam={load.set} />}>
               <Match when={section() === "sites"}>
                 <Sites id={id()} canEdit={isOwner() || team().role === "editor"} />
+              </Match>
+              <Match when={section() === "usage"}>
+                <Usage id={id()} isOwner={isOwner()} />
               </Match>
               <Match when={section() === "members"}>
                 <Members path={teamPath(id())} canManage={isOwner()} onOwnRole={load.reload} />

@@ -2,7 +2,7 @@ import { localized } from "../text/language";
 
 export const teamText = localized(
   {
-    sections: { sites: "Sites", members: "Members", settings: "Settings" },
+    sections: { sites: "Sites", members: "Members", usage: "Usage", settings: "Settings" },
     hint: "A team owns sites. Its members have access to all of them.",
     yours: "Your teams",
     all: "All teams",
@@ -14,6 +14,13 @@ export const teamText = localized(
     notFoundHint: "The team does not exist, or you are not a member.",
     noSites: "This team has no sites yet.",
     settingsOf: (domain: string) => `Settings of ${domain}`,
+    usage: {
+      title: "This month",
+      hint: "These events count against the monthly limit, including those of deleted and transferred sites.",
+      shared: (teams: number) => `This number covers ${teams} teams, which share one quota.`,
+      suspended: "This team is suspended, and the events of its sites are not counted. Ask your administrator.",
+      limits: { sites: "Sites", reports: "Simultaneous reports", record_bytes: "Saved settings in bytes" },
+    },
     general: "General",
     leave: "Leave team",
     leaveHint: "You lose access to the team's sites. An owner can invite you again.",
@@ -29,7 +36,7 @@ export const teamText = localized(
     leaveSiteHint: "You lose access to the site. An owner can invite you again.",
   },
   {
-    sections: { sites: "Websites", members: "Mitglieder", settings: "Einstellungen" },
+    sections: { sites: "Websites", members: "Mitglieder", usage: "Nutzung", settings: "Einstellungen" },
     hint: "Websites gehören einem Team. Seine Mitglieder haben Zugriff auf alle diese Websites.",
     yours: "Ihre Teams",
     all: "Alle Teams",
@@ -41,6 +48,14 @@ export const teamText = localized(
     notFoundHint: "Das Team existiert nicht, oder Sie sind kein Mitglied.",
     noSites: "Dieses Team hat noch keine Websites.",
     settingsOf: (domain) => `Einstellungen von ${domain}`,
+    usage: {
+      title: "Dieser Monat",
+      hint: "Diese Ereignisse zählen zum monatlichen Limit, auch die von gelöschten und übertragenen Websites.",
+      shared: (teams) => `Diese Zahl umfasst ${teams} Teams, die sich ein Kontingent teilen.`,
+      suspended:
+        "Dieses Team ist gesperrt, und die Ereignisse seiner Websites werden nicht gezählt. Wenden Sie sich an Ihren Administrator.",
+      limits: { sites: "Websites", reports: "Gleichzeitige Berichte", record_bytes: "Gespeicherte Einstellungen in Byte" },
+    },
     general: "Allgemein",
     leave: "Team verlassen",
     leaveHint: "Sie verlieren den Zugriff auf die Websites des Teams. Ein Inhaber kann Sie erneut einladen.",

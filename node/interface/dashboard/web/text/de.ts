@@ -312,6 +312,14 @@ export const de: Texts = {
     none: "(keine)",
     other: "Unbekannt",
   },
+  guests: {
+    smallGroups: "Zum Datenschutz sind Gruppen mit weniger als fünf Besuchern ausgeblendet.",
+    segment: (name) => `Auf das Segment „${name}“ beschränkt.`,
+    tooFew: "In diesem Zeitraum gibt es weniger als fünf passende Besucher.",
+    noRows: "Kein Eintrag umfasst genug Personen, um angezeigt zu werden.",
+    unlimited: "Über einen geteilten Link oder das öffentliche Dashboard können Gäste sehen, was eine einzelne Person getan hat.",
+    review: "Freigaben prüfen",
+  },
   report: {
     paused: "Diese Website ist pausiert. Besuche werden nicht erfasst.",
     fallback: (days) => `Keine Besuche in den letzten 28 Tagen. Dies sind die letzten, aus dem Zeitraum ${days}.`,

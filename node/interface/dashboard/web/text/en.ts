@@ -285,6 +285,14 @@ export const en = {
     none: "(none)",
     other: "Unknown",
   },
+  guests: {
+    smallGroups: "For privacy, groups of fewer than five visitors are hidden.",
+    segment: (name: string) => `Limited to the segment “${name}”.`,
+    tooFew: "Fewer than five visitors match in this period.",
+    noRows: "No entry has enough people to be shown.",
+    unlimited: "A shared link or the public dashboard lets guests see what a single person did.",
+    review: "Review sharing",
+  },
   report: {
     paused: "This site is paused. Visits are not recorded.",
     fallback: (days: string) => `No visits in the last 28 days. Showing the most recent visits: ${days}.`,

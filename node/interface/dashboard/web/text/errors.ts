@@ -40,6 +40,8 @@ const en = {
     team_has_sites: "The team still has sites. Transfer or delete them first.",
     domain_taken: "Another site already uses this domain.",
     domain_not_proved: "The verification code was not found in the DNS record or the file. DNS changes can take a few minutes.",
+    sso_required: "Passwords are turned off here. Use single sign-on.",
+    not_shared: "This report is not shared. Reload the page to see the shared reports.",
     limit_reached: "The limit is reached. Remove an entry that you no longer need, or ask your administrator.",
   } satisfies Record<ErrorCode, string>,
   /** Replaces `wrong_password` in forms that have no email field. */
@@ -85,6 +87,8 @@ export const errorText = localized(en, {
     domain_taken: "Eine andere Website verwendet diese Domain bereits.",
     domain_not_proved:
       "Der Bestätigungscode wurde weder im DNS-Eintrag noch in der Datei gefunden. DNS-Änderungen können einige Minuten dauern.",
+    sso_required: "Passwörter sind hier abgeschaltet. Verwenden Sie Single Sign-on.",
+    not_shared: "Dieser Bericht ist nicht freigegeben. Laden Sie die Seite neu, um die freigegebenen Berichte zu sehen.",
     limit_reached: "Die Höchstzahl ist erreicht. Entfernen Sie einen Eintrag, oder wenden Sie sich an Ihren Administrator.",
   },
   wrongPassword: "Das Passwort ist falsch.",

@@ -82,6 +82,11 @@ export function Chart(props: ChartData & { hasBars: boolean; isStale: boolean; o
       drawBars(self, forecastValues(), colour("line-ahead"), edges);
       drawBars(self, props.series.values, colour("line"), edges);
     };
+    // A value between two gaps has no line, so it needs a dot.
+    const filter: uPlot.Series.Points.Filter = (_self, _series, showsAll) =>
+      showsAll
+        ? null
+        : props.series.values.flatMap((value, at, all) => (value !== null && all[at - 1] == null && all[at + 1] == null ? [at] : []));
     const lines: uPlot.Series[] = [
       { stroke: colour("line-compared"), width: 1.5, dash: [4, 4], points: { show: dots(), size: 7 } },
       {
@@ -89,9 +94,9 @@ export function Chart(props: ChartData & { hasBars: boolean; isStale: boolean; o
         width: 2,
         // The fill is omitted when the expected range is shown, because two overlapping fills are hard to read.
         fill: (self) => (props.expected ? "transparent" : fillGradient(self, colour("line-shade"), colour("line-shade-end"))),
-        points: { show: dots(), size: 9, fill: colour("line") },
+        points: { show: dots(), filter, size: 9, fill: colour("line") },
       },
-      { stroke: colour("line"), width: 2, dash: [2, 4], points: { show: false } },
+      { stroke: colour("line"), width: 2, dash: [2, 4], points: { show: false, filter, size: 9 } },
       { stroke: colour("line"), width: 1.5, dash: [6, 4], points: { show: false } },
     ];
     const hidden = (): uPlot.Series => ({ paths: () => null, points: { show: false } });

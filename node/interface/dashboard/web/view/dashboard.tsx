@@ -1,9 +1,13 @@
 // The frame of a site's report pages: the toolbar with the period and filters, the notices and the footnotes.
 
-import { type Component, createMemo } from "solid-js";
+import { type Component, createMemo, mergeProps, onCleanup } from "solid-js";
 import { lazyPage } from "../app/lazy";
+import { offeredDimensions, propertyDimension } from "../model/dimensions";
 import { days } from "../model/format";
-import { isAnalysisPage, type ReportPage } from "../model/routes";
+import { allowedFilters, canFilterBy } from "../model/guest_queries";
+import { shows } from "../model/guest_scope";
+import { plainName } from "../model/names";
+import { isAnalysisPage, paths, type ReportPage } from "../model/routes";
 import { text } from "../text";
 import { ExplainProvider } from "../visits/explain";
 import { Actions } from "./actions";
@@ -21,6 +25,9 @@ import { useClient } from "./session";
 const Setup = lazyPage(() => import("../site/setup"));
 const AnalysisTabs = lazyPage(() => import("../analyses/tabs"));
 
+/** The time between refreshes if no stream of current visitors triggers them. */
+const pollMs = 60_000;
+
 const pages: Record<ReportPage, Component<ReportProps>> = {
   dashboard: OverviewPage,
   sales: lazyPage(() => import("../reports/sales")),
@@ -35,20 +42,32 @@ const pages: Record<ReportPage, Component<ReportProps>> = {
   visits: lazyPage(() => import("../visits/page")),
 };
 
-export function Dashboard(props: DashboardProps) {
+export function Dashboard(requested: DashboardProps) {
   const client = useClient();
+  const { guestScope } = client;
+  const view = createMemo(() => ({ ...requested.view, filters: allowedFilters(guestScope, requested.page, requested.view.filters) }));
+  const props = mergeProps(requested, {
+    get view() {
+      return view();
+    },
+  });
+  const canFilter = (dimension: string): boolean => canFilterBy(guestScope, props.page, dimension);
   const state = createDashboardState(props);
   const { refresh, today, period, fallback, range, segments, notes, profile, features, context, total, currencies, addGoal } = state;
   const { liveTick } = refresh;
   const domain = createMemo(() => props.site.domain);
-  const realtime = createRealtime(domain, refresh.request);
+  const realtime = shows(guestScope, "realtime") ? createRealtime(domain, refresh.request) : null;
+  if (!realtime) {
+    const timer = setInterval(() => document.hidden || refresh.request(), pollMs);
+    onCleanup(() => clearInterval(timer));
+  }
   const isSlow = createSlow(() => !state.isReady());
   return (
     <Show when={!profile().isEmpty || !client.rights.canRead || props.page !== "dashboard"} fallback={<Setup site={props.site} />}>
-      <main>
+      <main classList={{ "is-limited": !!guestScope }}>
         <div class="top">
           <div class="top-now">
-            <RealtimeCount state={realtime} domain={domain()} refreshTick={liveTick} />
+            {realtime && <RealtimeCount state={realtime} domain={domain()} refreshTick={liveTick} />}
             <Show when={profile().currency}>
               {(currency) => (
                 <SalesToday
@@ -62,14 +81,17 @@ export function Dashboard(props: DashboardProps) {
             </Show>
           </div>
           <PeriodPicker period={period()} range={range()} today={today()} onPeriod={(period) => props.onView({ period, interval: null })} />
-          <Scope
-            view={props.view}
-            context={context()}
-            profile={profile()}
-            segments={segments}
-            onEdit={state.loadPropertyKeys}
-            onView={props.onView}
-          />
+          <Show when={[...offeredDimensions, ...profile().propertyKeys.map(propertyDimension)].some(canFilter)}>
+            <Scope
+              canFilter={canFilter}
+              view={props.view}
+              context={context()}
+              profile={profile()}
+              segments={segments}
+              onEdit={state.loadPropertyKeys}
+              onView={props.onView}
+            />
+          </Show>
           <Actions
             site={props.site}
             context={context()}
@@ -80,6 +102,19 @@ export function Dashboard(props: DashboardProps) {
             onGoal={addGoal}
           />
         </div>
+        <Show when={guestScope}>
+          <p class="guest-note muted">
+            <Show when={segments.list().find(({ id }) => id === guestScope?.segment)}>
+              {(segment) => <strong>{text.guests.segment(plainName(segment().name))} </strong>}
+            </Show>
+            {text.guests.smallGroups}
+          </p>
+        </Show>
+        <Show when={client.canEdit && props.site.has_unlimited_guests && props.page === "dashboard"}>
+          <p class="notice">
+            {text.guests.unlimited} <a href={paths.settings(domain(), "sharing")}>{text.guests.review}</a>
+          </p>
+        </Show>
         <Show when={props.site.paused}>
           <p class="notice">{text.report.paused}</p>
         </Show>

@@ -2,9 +2,11 @@
 
 import { createEffect, createMemo, createSignal, on } from "solid-js";
 import type { Answer, Query, Site } from "../api/types";
-import { defaultPeriod, type View } from "../model/address";
+import { defaultPeriod, noGoal, type View } from "../model/address";
 import { type Range, todayIn } from "../model/dates";
-import { expandSegments, filterForRow, isItemFilter, toggle, toTrafficFilters, toVisitFilters } from "../model/filters";
+import { isEventDimension } from "../model/dimensions";
+import { expandSegments, filterForRow, isItemFilter, toApi, toggle, toTrafficFilters, toVisitFilters } from "../model/filters";
+import { toggleGuestFilter } from "../model/guest_queries";
 import { apiMetricNames, type MetricScope, metricsOf, type SiteFeatures, salesMetric } from "../model/metrics";
 import { comparisonQuery, comparisonRange, latestRange, type Period, resolvePeriod } from "../model/period";
 import { isAnalysisPage, type ReportPage } from "../model/routes";
@@ -14,6 +16,7 @@ import { type PanelProps, type QueryContext, totalQuery } from "./query_context"
 import { createRecords } from "./records";
 import { createRefresh } from "./refresh";
 import { createReport } from "./report";
+import { useClient } from "./session";
 import { createSiteProfile, featuresOf, selectGoals } from "./site_profile";
 
 const latestDaysMax = 60;
@@ -33,6 +36,7 @@ export interface ReportProps extends DashboardProps {
 export type Totals = Partial<Record<MetricScope, Answer | null>>;
 
 export function createDashboardState(props: DashboardProps) {
+  const { guestScope } = useClient();
   const domain = createMemo(() => props.site.domain);
   const refresh = createRefresh({
     isUrgent: () => site().isEmpty,
@@ -74,7 +78,11 @@ export function createDashboardState(props: DashboardProps) {
   );
   // An effect sets the signal, so that the overview requests the keys after its chart and panels.
   createEffect(() => (props.page === "dashboard" ? isReady() : isAnalysisPage(props.page)) && loadPropertyKeys());
+  // A guest's page filter selects single events, and so it would miss the sales and goals in the rest of the visit.
+  const hasOnlyTraffic = (): boolean =>
+    !!guestScope && filters().some((filter) => isEventDimension(filter.dimension) && !isItemFilter(filter));
   const basis = createMemo((): SiteFeatures["basis"] => {
+    if (hasOnlyTraffic()) return undefined;
     if (orders.hasOnlyTotals()) return props.page === "sales" && filters().length === 0 ? "orders" : "events";
     // Lists of expired days have only the revenue of events, which must not look like net sales.
     if (!orders.exist()) return orders.error() && props.site.currency ? "events" : undefined;
@@ -82,17 +90,26 @@ export function createDashboardState(props: DashboardProps) {
     return filters().some(isItemFilter) ? "items" : "orders";
   });
   const countsOrders = (): boolean => orders.exist() && basis() !== "events";
-  const target = createMemo(() => selectGoals(site(), props.view.goal, countsOrders()));
+  const target = createMemo(() => selectGoals(site(), hasOnlyTraffic() ? noGoal : props.view.goal, countsOrders()));
   const context = createMemo(
     (): QueryContext => ({
       ...dates(),
-      filters: toTrafficFilters(props.view.filters, segments.list()),
-      visitFilters: toVisitFilters(filters()),
+      filters: guestScope
+        ? filters()
+            .filter((filter) => !isItemFilter(filter))
+            .map(toApi)
+        : toTrafficFilters(props.view.filters, segments.list()),
+      visitFilters: guestScope ? filters().map(toApi) : toVisitFilters(filters()),
       ...target(),
     }),
   );
   const features = createMemo(
-    (): SiteFeatures => ({ ...featuresOf(site(), target()), ...(basis() && { hasSales: true, basis: basis() }) }),
+    (): SiteFeatures => ({
+      ...featuresOf(site(), target()),
+      ...(basis() && { hasSales: true, basis: basis() }),
+      ...(hasOnlyTraffic() && { hasSales: false }),
+      isLimited: !!guestScope,
+    }),
   );
   const salesScope = (): MetricScope => salesMetric(features()).scope;
 
@@ -143,7 +160,8 @@ export function createDashboardState(props: DashboardProps) {
     latestRange(
       activeDays
         .response()
-        ?.results.map((row) => row.dimensions[0]?.slice(0, 10) ?? "")
+        ?.results.filter((row) => row.metrics[0] !== null)
+        .map((row) => row.dimensions[0]?.slice(0, 10) ?? "")
         .filter(Boolean) ?? [],
     ),
   );
@@ -179,7 +197,12 @@ export function createDashboardState(props: DashboardProps) {
     },
     refreshTick,
     isReady,
-    onPick: (dimension: string, value: string) => props.onView({ filters: toggle(props.view.filters, filterForRow(dimension, value)) }),
+    onPick: (dimension: string, value: string) =>
+      props.onView({
+        filters: guestScope
+          ? toggleGuestFilter(props.view.filters, dimension, value)
+          : toggle(props.view.filters, filterForRow(dimension, value)),
+      }),
   };
 
   return {
@@ -197,6 +220,8 @@ export function createDashboardState(props: DashboardProps) {
     isReady,
     orders,
     countsOrders,
+    hasOnlyTraffic,
+    hidesSmallTotals: (): boolean => !!guestScope && (guestScope.segment != null || filters().length > 0),
     features,
     filters,
     context,

@@ -12,10 +12,19 @@ import { Dialog } from "./dialog";
 import { Progress } from "./progress";
 import type { QueryContext } from "./query_context";
 import { createReport } from "./report";
+import { useClient } from "./session";
 
 const valuesListedMax = 50;
+const valuesSearchedMax = 1_000;
 const otherProperty = "other";
 const panelNames = Object.keys(panels) as (keyof typeof panels)[];
+const fixedGroups = [
+  ...panelNames.map((name) => ({ label: text.panels[name], dimensions: panels[name].map((tab) => tab.dimension) })),
+  { label: text.app.nav.audience, dimensions: ["visit:visitor_type", "visit:number", "visit:first_source"] },
+  { label: text.app.nav.content, dimensions: ["event:title", "event:search_term"] },
+  { label: text.panels.products, dimensions: ["item:name", "item:category", "item:variant", "item:id"] },
+  { label: text.panels.goals, dimensions: ["event:goal", "event:name"] },
+];
 
 export function FilterDialog(props: {
   /** `null` creates a new filter. */
@@ -24,11 +33,20 @@ export function FilterDialog(props: {
   /** The other active filters. */
   others: Filter[];
   propertyKeys: string[];
+  canFilter?: (dimension: string) => boolean;
   onClose: () => void;
   /** Called with `null` to remove the filter. */
   onApply: (filter: Filter | null) => void;
 }) {
-  const [dimension, setDimension] = createSignal(props.filter?.dimension ?? panels.sources[0]!.dimension);
+  // A guest can filter only by one exact value.
+  const isLimited = !!useClient().guestScope;
+  const canFilter = (dimension: string): boolean => props.canFilter?.(dimension) ?? true;
+  const offered = fixedGroups
+    .map((group) => ({ ...group, dimensions: group.dimensions.filter(canFilter) }))
+    .filter((group) => group.dimensions.length > 0);
+  const [dimension, setDimension] = createSignal(
+    props.filter?.dimension ?? offered[0]?.dimensions[0] ?? propertyDimension(props.propertyKeys[0] ?? ""),
+  );
   const [operator, setOperator] = createSignal<Operator>(props.filter?.operator ?? "is");
   const [values, setValues] = createSignal(props.filter?.values ?? []);
   const [typed, setTyped] = createSignal(props.filter && isText(props.filter.operator) ? (props.filter.values[0] ?? "") : "");
@@ -37,15 +55,11 @@ export function FilterDialog(props: {
   const properties = createMemo(() => {
     const known = new Set(props.propertyKeys.map(propertyDimension));
     if (propertyKey(dimension()) !== null) known.add(dimension());
-    return [...known];
+    return [...known].filter(canFilter);
   });
   const groups = createMemo(() => [
-    ...panelNames.map((name) => ({ label: text.panels[name], dimensions: panels[name].map((tab) => tab.dimension) })),
-    { label: text.app.nav.audience, dimensions: ["visit:visitor_type", "visit:number", "visit:first_source"] },
-    { label: text.app.nav.content, dimensions: ["event:title", "event:search_term"] },
-    { label: text.panels.products, dimensions: ["item:name", "item:category", "item:variant", "item:id"] },
-    { label: text.panels.goals, dimensions: ["event:goal", "event:name"] },
-    { label: text.panels.properties, dimensions: properties() },
+    ...offered,
+    ...(isLimited && properties().length === 0 ? [] : [{ label: text.panels.properties, dimensions: properties() }]),
   ]);
   const choose = (next: string): void => {
     setNaming(next === otherProperty);
@@ -61,7 +75,7 @@ export function FilterDialog(props: {
       if (isText(operator()) || isNaming()) return null;
       const search = typed().trim();
       const filters = operator().startsWith("has_") ? toVisitFilters(props.others) : props.others.map(toApi);
-      if (search) filters.push(["contains", dimension(), [search], { case_sensitive: false }]);
+      if (search && !isLimited) filters.push(["contains", dimension(), [search], { case_sensitive: false }]);
       const { site_id, date_range } = props.context;
       return {
         site_id,
@@ -69,19 +83,25 @@ export function FilterDialog(props: {
         ...(filters.length > 0 && { filters }),
         dimensions: [dimension()],
         metrics: ["visitors"],
-        pagination: { limit: valuesListedMax },
+        pagination: { limit: isLimited ? valuesSearchedMax : valuesListedMax },
       };
     },
     () => 0,
   );
+  const loaded = createMemo(() =>
+    (suggestions.response()?.results ?? []).map((row) => ({ value: row.dimensions[0] ?? "", visitors: row.metrics[0] ?? null })),
+  );
   const rows = createMemo(() => {
-    const results = suggestions.response()?.results ?? [];
-    const listed = results.map((row) => ({ value: row.dimensions[0] ?? "", visitors: row.metrics[0] ?? null }));
+    const matches = ({ value }: { value: string }): boolean =>
+      [value, valueLabel(dimension(), value)].some((name) => name.toLowerCase().includes(typed().trim().toLowerCase()));
+    const listed = isLimited ? loaded().filter(matches).slice(0, valuesListedMax) : loaded();
     const missing = values().filter((value) => !listed.some((row) => row.value === value));
     return [...missing.map((value) => ({ value, visitors: null })), ...listed.filter((row) => row.value !== remainder)];
   });
   const toggle = (value: string): void =>
-    void setValues((values) => (values.includes(value) ? values.filter((other) => other !== value) : [...values, value]));
+    void setValues((values) =>
+      values.includes(value) ? values.filter((other) => other !== value) : [...(isLimited ? [] : values), value],
+    );
   const isTypedNew = (): boolean => !!typed().trim() && !suggestions.isLoading() && !rows().some((row) => row.value === typed().trim());
 
   const chosen = (): string[] => (isText(operator()) ? [typed().trim()].filter(Boolean) : values());
@@ -109,7 +129,7 @@ export function FilterDialog(props: {
                         </option>
                       )}
                     </For>
-                    <Show when={group.label === text.panels.properties}>
+                    <Show when={group.label === text.panels.properties && !isLimited}>
                       <option value={otherProperty} selected={isNaming()}>
                         {text.filter.otherProperty}
                       </option>
@@ -121,7 +141,7 @@ export function FilterDialog(props: {
           </label>
           <label>
             <span>{text.filter.condition}</span>
-            <select onChange={(event) => setOperator(event.currentTarget.value as Operator)}>
+            <select disabled={isLimited} onChange={(event) => setOperator(event.currentTarget.value as Operator)}>
               <For each={operatorsOf(dimension())}>
                 {(name) => (
                   <option value={name} selected={name === operator()}>
@@ -161,7 +181,12 @@ export function FilterDialog(props: {
             <For each={rows()}>
               {(row) => (
                 <label class="choice">
-                  <input type="checkbox" checked={values().includes(row.value)} onChange={() => toggle(row.value)} />
+                  <input
+                    type={isLimited ? "radio" : "checkbox"}
+                    name="value"
+                    checked={values().includes(row.value)}
+                    onChange={() => toggle(row.value)}
+                  />
                   <span>{valueLabel(dimension(), row.value)}</span>
                   <span class="muted">{row.visitors === null ? "" : formatShort(row.visitors)}</span>
                 </label>

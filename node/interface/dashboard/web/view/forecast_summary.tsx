@@ -11,6 +11,7 @@ import { text } from "../text";
 import { Match, Show } from "./conditional";
 import { Dialog } from "./dialog";
 import { createForecast } from "./forecast";
+import { useClient } from "./session";
 
 const anomaliesShownMax = 4;
 
@@ -78,7 +79,8 @@ export function ForecastSummary(props: ForecastSummaryProps) {
 }
 
 function Explanation(props: ForecastSummaryProps & { anomaly: Anomaly }) {
-  const explained = createForecast(() => ({ ...props.query, explain: props.anomaly.time }));
+  const showsCauses = !useClient().guestScope;
+  const explained = createForecast(() => (showsCauses ? { ...props.query, explain: props.anomaly.time } : null));
   const rows = (): Anomaly["rows"] => explained.response()?.odd.find(({ time }) => time === props.anomaly.time)?.rows;
   const format = (value: number | null): string => (value === null ? dash : formatExpected(value, props.metric.kind, props.query.currency));
   return (
@@ -90,7 +92,7 @@ function Explanation(props: ForecastSummaryProps & { anomaly: Anomaly }) {
         <span class="muted">{text.forecast.expectedRange(format(props.anomaly.lower), format(props.anomaly.upper))}</span>
       </p>
       <div aria-live="polite">
-        <Switch fallback={<p class="muted">{text.forecast.looking}</p>}>
+        <Switch fallback={showsCauses && <p class="muted">{text.forecast.looking}</p>}>
           <Match when={explained.error()}>{(message) => <p class="warning">{message()}</p>}</Match>
           <Match when={rows()?.length}>
             <table class="causes">

@@ -2,6 +2,7 @@
 
 import { createMemo, createSignal, For } from "solid-js";
 import { propertyDimension, propertyKey } from "../model/dimensions";
+import { shows } from "../model/guest_scope";
 import type { Tab } from "../model/panels";
 import { text } from "../text";
 import { createAttempt } from "./attempt";
@@ -33,12 +34,13 @@ export function Goals(props: GoalsProps & { isWide: boolean }) {
       <Panel
         {...props}
         name="goals"
+        label={shows(client.guestScope, "goals") ? text.panels.goals : text.panels.properties}
         tabs={tabs()}
         menu={text.panels.properties}
         whenEmpty={(dimension) =>
           dimension === "event:goal" && props.site.goals.length === 0 && client.canEdit ? <NoGoal {...props} /> : null
         }
-        onOther={() => setNaming(true)}
+        onOther={client.guestScope ? undefined : () => setNaming(true)}
         forcedDimension={enteredDimensions().at(-1) ?? null}
       />
       <Show when={isNaming()}>

@@ -13,6 +13,8 @@ import { Tabs } from "./tabs";
 
 interface TileContext {
   responses: Totals;
+  /** Whether a missing amount may be hidden instead of zero. */
+  hidesValues: boolean;
   /** The comparison range, shown in the tooltip. */
   comparedWith: Range | null;
   /** Whether the range includes the present. If so, the comparison range was counted up to the same time. */
@@ -46,7 +48,7 @@ function Tile(props: TileContext & { metric: Metric }) {
     if (metric.kind !== "money" || !currency) return value ?? null;
     // The tiles of orders show one currency. A notice lists the other amounts. Averages cannot be added either.
     const shown = isOrderMetric(metric) || metric.empty === null ? amounts(value).find((amount) => amount.currency === currency) : value;
-    return shown ?? (metric.empty === 0 ? { value: 0, currency } : null);
+    return shown ?? (metric.empty === 0 && !props.hidesValues ? { value: 0, currency } : null);
   };
   const value = (): Value => read(row()?.metrics[at()]);
   const before = (): Value => read(row()?.comparison?.metrics[at()]);

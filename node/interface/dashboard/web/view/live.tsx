@@ -4,6 +4,7 @@ import { type Accessor, For } from "solid-js";
 import type { Query } from "../api/types";
 import { dimensionLabel, valueLabel } from "../model/dimensions";
 import { formatShort } from "../model/format";
+import { showsDimension } from "../model/guest_queries";
 import { text } from "../text";
 import { VisitBrowser } from "../visits/browser";
 import { Show } from "./conditional";
@@ -46,7 +47,9 @@ export default function Live(props: LiveProps) {
         )}
       </Show>
       <div class="live-tables">
-        <For each={dimensions}>{(dimension) => <TopValues {...props} dimension={dimension} />}</For>
+        <For each={dimensions.filter((dimension) => showsDimension(client.guestScope, dimension))}>
+          {(dimension) => <TopValues {...props} dimension={dimension} />}
+        </For>
       </div>
       <Show when={client.rights.canRead}>
         <VisitBrowser request={{ site_id: props.domain, date_range: "realtime" }} />

@@ -4,6 +4,7 @@ import { type Accessor, createMemo } from "solid-js";
 import type { Query } from "../api/types";
 import type { QueryContext } from "./query_context";
 import { createReport, hasFinished } from "./report";
+import { useClient } from "./session";
 import type { SiteProfile } from "./site_profile";
 
 /** If `isLikelyShop` is true, the request does not wait for the site's events. */
@@ -13,8 +14,9 @@ export function createOrders(
   refreshTick: Accessor<number>,
   isLikelyShop = false,
 ) {
-  const hasPurchases = (): boolean => profile().sales.length > 0 || profile().events.some((name) => name.toLowerCase() === "purchase");
-  const isShop = (): boolean => (profile().isSettled ? hasPurchases() : isLikelyShop);
+  const { guestScope } = useClient();
+  const hasPurchases = (): boolean => profile().currency !== null || profile().events.some((name) => name.toLowerCase() === "purchase");
+  const isShop = (): boolean => !guestScope?.hide_sales && (profile().isSettled ? hasPurchases() : isLikelyShop);
   const query = (metrics = ["orders", "refunds", "buyers"]): Query | null => {
     const { site_id, date_range, compare } = context();
     return isShop() ? { site_id, date_range, metrics, ...(compare && { include: { compare } }) } : null;

@@ -9,6 +9,7 @@ import { type Range, wallClock } from "../model/dates";
 import { addFilters } from "../model/filters";
 import { horizonOf, overlay } from "../model/forecast";
 import { bucket } from "../model/format";
+import { shows } from "../model/guest_scope";
 import { importedBuckets, importGap } from "../model/imported";
 import { apiMetricNames, isOrderMetric, type Metric, type MetricName, type MetricScope, metricLabel, positionOf } from "../model/metrics";
 import { notesAt } from "../model/notes";
@@ -57,6 +58,7 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
   const client = useClient();
   const { state } = props;
   const isFirstPage = props.page === "dashboard";
+  const hasGoals = (): boolean => isFirstPage && !state.hasOnlyTraffic();
   const shownMetrics = createMemo(() => props.metrics, [], { equals: (a, b) => JSON.stringify(a) === JSON.stringify(b) });
   const scopes = (): MetricScope[] => scopeOrder.filter((scope) => shownMetrics().some((metric) => metric.scope === scope));
   const allTime = (): Range | null => {
@@ -123,6 +125,8 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
       return { labels: pairLabels(shownLabels, available, range, before), rows: timeRows(earlier.results) };
     };
     const lines: SeriesInput = { labels: shownLabels, rows: timeRows(response.results), comparison: comparison() };
+    // A bucket that is hidden from a guest must not look like zero.
+    const empty = state.hidesSmallTotals() || (client.guestScope && request.filters) ? null : metric().empty;
     const range = rangeOf(request) ?? chartRange();
     const imported =
       range && shown !== "hour" && !response.meta.metrics_without_imports?.includes(request.metrics[positionOf(metric())]!)
@@ -131,13 +135,15 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
     return {
       shown,
       imported,
-      ...align(lines, shown, positionOf(metric()), metric().empty, wallClock(props.site.timezone, state.refresh.clock())),
+      ...align(lines, shown, positionOf(metric()), empty, wallClock(props.site.timezone, state.refresh.clock())),
     };
   });
 
   const forecastQuery = createMemo((): ForecastQuery | null => {
     const [range, width] = [chartRange(), interval()];
     if (!isFirstPage || !state.isReady() || !client.has("forecast") || !range || (width !== "hour" && width !== "day")) return null;
+    const filters = filtersOf(state.context(), metric().scope);
+    if (client.guestScope && (filters.length > 0 || !shows(client.guestScope, "forecast"))) return null;
     const horizon = horizonOf(range, width, state.today());
     if (horizon === null) return null;
     return {
@@ -145,7 +151,7 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
       metric: metric().apiName,
       date_range: [range.from, range.to],
       interval: width,
-      filters: filtersOf(state.context(), metric().scope),
+      filters,
       currency: metric().kind === "money" ? state.currency() : null,
       horizon,
     };
@@ -184,6 +190,7 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
       <Progress isSlow={state.isSlow() || seriesReport.isSlow()} />
       <Headline
         responses={props.totals}
+        hidesValues={state.hidesSmallTotals()}
         metrics={shownMetrics()}
         comparedWith={state.before()}
         includesToday={(state.range()?.to ?? "") >= state.today()}
@@ -198,8 +205,8 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
           <ChartOptions
             view={props.view}
             canCompare={state.range() !== null}
-            goals={isFirstPage ? state.profile().goals : []}
-            hasOrders={isFirstPage && state.countsOrders()}
+            goals={hasGoals() ? state.profile().goals : []}
+            hasOrders={hasGoals() && state.countsOrders()}
             hasGoal={state.features().hasGoal}
             currencies={shownMetrics().some(({ kind }) => kind === "money") ? state.currencies() : []}
             currency={state.currency()}
@@ -285,7 +292,7 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
   );
   return (
     <>
-      <Show when={state.range()}>
+      <Show when={state.range() && !client.guestScope}>
         <div class="card changes">
           <ChangeSummary state={state} metric={metric()} view={props.view} onView={props.onView} />
         </div>

@@ -19,7 +19,7 @@ export function OverviewPage(props: ReportProps) {
       <Overview {...props} metrics={metricsOf(state.features())} totals={state.totals()}>
         <Show when={state.isEmpty()}>
           <div class="empty" data-testid="empty">
-            <p>{isFiltered() ? text.report.emptyFiltered : text.report.empty}</p>
+            <p>{state.hidesSmallTotals() ? text.guests.tooFew : isFiltered() ? text.report.emptyFiltered : text.report.empty}</p>
             <Show when={props.view.period && !isFiltered() && state.lastRange()}>
               {(found) => (
                 <button type="button" onClick={() => props.onView({ period: { name: "custom", ...found() }, interval: null })}>

@@ -4,6 +4,7 @@ import { createEffect, createMemo, createSignal, createUniqueId, For, type JSX, 
 import { rowsMax } from "../model/csv";
 import { dimensionLabel } from "../model/dimensions";
 import { formatShort } from "../model/format";
+import { showsTab } from "../model/guest_queries";
 import { type Column, type ColumnName, columnScopes, type PanelName, type Tab, withoutUnmeasured } from "../model/panels";
 import { text } from "../text";
 import { Show } from "./conditional";
@@ -13,6 +14,7 @@ import { List } from "./list";
 import { createPanelRows } from "./panel_rows";
 import { Progress } from "./progress";
 import type { PanelProps } from "./query_context";
+import { useClient } from "./session";
 import { Tabs } from "./tabs";
 
 /** A row takes two lines on a phone, so the page shows fewer rows and no map there. */
@@ -23,32 +25,42 @@ const typingPauseMs = 250;
 /** The value of the menu's last option. No dimension has this name. */
 const other = "other";
 
-export function Panel(
-  props: PanelProps & {
-    name: string;
-    /** The title of a panel that has no `PanelName`. */
-    label?: string;
-    /** An explanation below the list. */
-    hint?: JSX.Element;
-    tabs: Tab[];
-    /** Whether the card takes the full width of the page. */
-    isWide?: boolean;
-    /** The initial sort column. The default is the first column. */
-    sorted?: ColumnName;
-    showsFlags?: boolean;
-    ref?: (card: HTMLElement) => void;
-    /** The label of the drop-down menu of tabs. */
-    menu?: string;
-    /** Renders content before the list. */
-    renderVisual?: (dimension: string, column: Column) => JSX.Element;
-    /** Renders content in place of an empty list. */
-    whenEmpty?: (dimension: string) => JSX.Element;
-    /** Called when the user selects the menu option to enter another property. */
-    onOther?: () => void;
-    /** A dimension to switch to whenever this value changes. */
-    forcedDimension?: string | null;
-  },
-) {
+interface PanelOptions extends PanelProps {
+  name: string;
+  /** The title of a panel that has no `PanelName`. */
+  label?: string;
+  /** An explanation below the list. */
+  hint?: JSX.Element;
+  tabs: Tab[];
+  /** Whether the card takes the full width of the page. */
+  isWide?: boolean;
+  /** The initial sort column. The default is the first column. */
+  sorted?: ColumnName;
+  showsFlags?: boolean;
+  ref?: (card: HTMLElement) => void;
+  /** The label of the drop-down menu of tabs. */
+  menu?: string;
+  /** Renders content before the list. */
+  renderVisual?: (dimension: string, column: Column) => JSX.Element;
+  /** Renders content in place of an empty list. */
+  whenEmpty?: (dimension: string) => JSX.Element;
+  /** Called when the user selects the menu option to enter another property. */
+  onOther?: (() => void) | undefined;
+  /** A dimension to switch to whenever this value changes. */
+  forcedDimension?: string | null;
+}
+
+/** Shows the tabs that the caller may see, or nothing if there are none. */
+export function Panel(props: PanelOptions) {
+  const { guestScope } = useClient();
+  const tabs = createMemo(() => {
+    const [first, ...others] = props.tabs.filter((tab) => showsTab(guestScope, tab));
+    return first && [first.isInMenu ? { ...first, isInMenu: false } : first, ...others];
+  });
+  return <Show when={tabs()}>{(tabs) => <PanelCard {...props} tabs={tabs()} />}</Show>;
+}
+
+function PanelCard(props: PanelOptions) {
   const id = createUniqueId();
   const label = (): string => props.label ?? text.panels[props.name as PanelName];
   const [chosen, setDimension] = createSignal(props.tabs[0]!.dimension);
@@ -185,9 +197,9 @@ export function Panel(
             <Show
               when={shown().rows.length > 0}
               fallback={
-                (!search() && props.whenEmpty?.(dimension())) || (
+                (!search() && !props.features.isLimited && props.whenEmpty?.(dimension())) || (
                   <p class="note muted" role="status">
-                    {search() ? text.filter.noValue : text.panels.nothing}
+                    {search() ? text.filter.noValue : props.features.isLimited ? text.guests.noRows : text.panels.nothing}
                   </p>
                 )
               }

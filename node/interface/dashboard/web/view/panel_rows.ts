@@ -5,6 +5,7 @@ import { type Accessor, createMemo } from "solid-js";
 import type { Query } from "../api/types";
 import { isItemDimension, noProperty, propertyKey, remainder } from "../model/dimensions";
 import type { ApiFilter } from "../model/filters";
+import { isRowExclusion } from "../model/guest_queries";
 import { importGap } from "../model/imported";
 import {
   type Column,
@@ -21,6 +22,7 @@ import {
 } from "../model/panels";
 import { filtersOf, type PanelProps } from "./query_context";
 import { createReport, isEstimate, type Report } from "./report";
+import { useClient } from "./session";
 
 /** The number of rows that includes all values of a dimension that is searched in the browser. */
 const localRowsMax = 1_000;
@@ -32,7 +34,22 @@ export interface RowSelection {
   search: Accessor<string>;
 }
 
+const tabFilters = ({ dimension, filters = [], sales }: Tab): ApiFilter[] => [
+  ...filters,
+  ...(sales ? [sales] : []),
+  // Exclude the events that lack this property.
+  ...(propertyKey(dimension) === null ? [] : [["is_not", dimension, [noProperty]] satisfies ApiFilter]),
+];
+
+/** A filter names a missing value by the empty string, but a row may name it `(not set)`. */
+const excludedValues = (tab: Tab): unknown[] =>
+  tabFilters(tab)
+    .flatMap((filter) => (isRowExclusion(filter, tab.dimension) ? filter[2] : []))
+    .flatMap((value) => (value === "" ? ["", "(not set)"] : [value]));
+
 export function createPanelRows(props: PanelProps & { tabs: Tab[] }, { tab, sorted, limit, search }: RowSelection) {
+  // A guest can filter only by one exact value, so the page loads more rows, and joins, searches and excludes them itself.
+  const isLimited = !!useClient().guestScope;
   const dimension = (): string => tab().dimension;
   const columns = createMemo(() => columnsOf(tab(), props.features));
   const sortColumn = createMemo((): Column => columns().find((column) => column.name === sorted()) ?? columns()[0]!);
@@ -56,8 +73,10 @@ export function createPanelRows(props: PanelProps & { tabs: Tab[] }, { tab, sort
   function queryFor(scope: Column["scope"]): Query | null {
     if (scope !== sortColumn().scope) {
       const values = primaryValues();
-      return values.length > 0 ? rowsQuery(scope, values.length, ["is", dimension(), values]) : null;
+      if (values.length === 0) return null;
+      return isLimited ? rowsQuery(scope, localRowsMax) : rowsQuery(scope, values.length, ["is", dimension(), values]);
     }
+    if (isLimited && (search() || excludedValues(tab()).length > 0)) return rowsQuery(scope, localRowsMax);
     if (!search()) return rowsQuery(scope, limit());
     if (isSearchedLocally(dimension())) return rowsQuery(scope, localRowsMax);
     return rowsQuery(scope, limit(), ["contains", dimension(), [search()], { case_sensitive: false }]);
@@ -68,14 +87,8 @@ export function createPanelRows(props: PanelProps & { tabs: Tab[] }, { tab, sort
     const { site_id, date_range, compare } = props.context;
     const requested = columns().filter((column) => column.scope === scope);
     if (requested.length === 0) return null;
-    const all = [
-      ...scopeFilters(scope),
-      ...(tab().filters ?? []),
-      ...(tab().sales ? [tab().sales!] : []),
-      ...only,
-      // Exclude the events that lack this property.
-      ...(propertyKey(dimension()) === null ? [] : [["is_not", dimension(), [noProperty]] satisfies ApiFilter]),
-    ];
+    const ofTab = tabFilters(tab()).filter((filter) => !isLimited || !isRowExclusion(filter, dimension()));
+    const all = [...scopeFilters(scope), ...ofTab, ...only];
     const isPrimary = scope === sortColumn().scope;
     // Without a traffic metric, the node lists only the products that were sold.
     const unlisted = scope === "all" && isItemDimension(dimension()) ? ["visitors"] : [];
@@ -114,14 +127,15 @@ export function createPanelRows(props: PanelProps & { tabs: Tab[] }, { tab, sort
       const known = query.metrics.map((metric) => own.find((column) => column.apiName === metric));
       // Reading stops at the first metric without a column, such as one that was just replaced.
       const columns = known.slice(0, [...known, undefined].indexOf(undefined)) as Column[];
-      return { columns, rows: reportOf(scope).response()?.results ?? [] };
+      return { columns, rows: reportOf(scope).response()?.results ?? [], hidesRows: isLimited };
     };
     const primaryTable = table(sortColumn().scope);
     const others = columnScopes.filter((scope) => scope !== sortColumn().scope).map(table);
     const loaded = primaryTable ? listRows(shownTab.dimension, primaryTable, ...others) : [];
-    const isLocal = search() !== "" && isSearchedLocally(shownTab.dimension);
-    const rows = isLocal ? matchingRows(loaded, search()) : loaded;
-    const total = isLocal ? rows.length : (primary().response()?.meta.total_rows ?? 0);
+    const isLocal = search() !== "" && (isLimited || isSearchedLocally(shownTab.dimension));
+    const excluded = isLimited ? excludedValues(shownTab) : [];
+    const rows = (isLocal ? matchingRows(loaded, search()) : loaded).filter((row) => !excluded.includes(row.value));
+    const total = isLocal || excluded.length > 0 ? rows.length : (primary().response()?.meta.total_rows ?? 0);
     return { tab: shownTab, columns: all, rows: rows.slice(0, limit()), total };
   });
 

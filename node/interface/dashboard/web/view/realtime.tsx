@@ -120,8 +120,10 @@ export function SalesToday(props: { domain: string; today: Day; currency: string
     props.refreshTick,
   );
   const sales = () => amounts(report.response()?.results[0]?.metrics[0]);
+  // Within a guest's segment, a missing amount may be hidden instead of zero.
+  const showsZero = useClient().guestScope?.segment == null;
   return (
-    <Show when={(net() || report.response()) && !orders.isLoading()}>
+    <Show when={(net() || (showsZero ? report.response() : sales().length > 0)) && !orders.isLoading()}>
       <button type="button" title={text.realtime.showToday} data-testid="sales-today" onClick={() => props.onClick()}>
         <strong>
           <Show when={net()} fallback={formatShort(sales().length > 0 ? sales() : { value: 0, currency: props.currency })}>

@@ -2,6 +2,7 @@
 
 import { createEffect, createMemo, Index } from "solid-js";
 import type { RingSnapshot } from "../api/ring";
+import { basePath } from "../model/base_path";
 import { clockTime } from "../model/format";
 import { sentences, steps, versionLabel } from "../model/ring";
 import { text } from "../text";
@@ -67,7 +68,7 @@ export function RingPage() {
 }
 
 function Steps(props: { snapshot: RingSnapshot }) {
-  const list = createMemo(() => steps(props.snapshot, location.origin));
+  const list = createMemo(() => steps(props.snapshot, location.origin + basePath));
   return (
     <Show when={list().length > 0}>
       <ol class="steps">

@@ -22,6 +22,7 @@ export function Scope(props: {
   context: QueryContext;
   profile: SiteProfile;
   segments: Records<"segments">;
+  canFilter: (dimension: string) => boolean;
   /** Called when the filter dialog opens. */
   onEdit: () => void;
   onView: (change: Partial<View>) => void;
@@ -61,7 +62,7 @@ export function Scope(props: {
           <Icon name="plus" />
           {text.view.addFilter}
         </button>
-        <Show when={props.segments.list().length > 0}>
+        <Show when={props.segments.list().length > 0 && !client.guestScope}>
           <select
             aria-label={text.segment.menu}
             data-testid="segments"
@@ -106,6 +107,7 @@ export function Scope(props: {
           <FilterDialog
             filter={filter === "new" ? null : filter}
             context={props.context}
+            canFilter={props.canFilter}
             others={filters().filter((other) => other !== filter)}
             propertyKeys={props.profile.propertyKeys}
             onClose={() => setEdited(null)}

@@ -1,6 +1,6 @@
 // The sign-in form. It replaces any page that needs a session and keeps that page's URL, so no redirect follows.
 
-import { createSignal, Switch } from "solid-js";
+import { createSignal, type JSX, Switch } from "solid-js";
 import type { SignInRequest } from "../api/generated";
 import { hasCode, hasStatus, invalid, request } from "../api/http";
 import { signInOptions } from "../api/sign_in";
@@ -12,6 +12,7 @@ import { Field } from "../kit/fields";
 import { Form } from "../kit/form";
 import { Notice, Prompt } from "../kit/layout";
 import { createLoad, Loading } from "../kit/load";
+import { basePath } from "../model/base_path";
 import { paths, readRoute, safeNext } from "../model/routes";
 import { Match, Show } from "./conditional";
 import { Prose } from "./prose";
@@ -23,6 +24,8 @@ interface SignInProps {
   email?: string;
   /** Follows the link to the sign-up page. */
   signUpHint?: string;
+  /** Replaces the link to the single sign-on provider. */
+  ssoButton?: JSX.Element;
   /** Creates an account in another way than the sign-up page. */
   onSignUp?: (() => void) | undefined;
 }
@@ -37,6 +40,7 @@ export function SignIn(props: SignInProps) {
   const [key, setKey] = createSignal("");
   const [hasTried, setTried] = createSignal(false);
   const hasNoAccounts = (): boolean => options.value()?.has_accounts === false;
+  const requiresSso = (): boolean => options.value()?.sso_required === true;
   const step = () => chosenStep() ?? (hasNoAccounts() ? "key" : "password");
 
   const ssoProblem = () => (["failed", "no_account"] as const).find((name) => name === url().searchParams.get("sso"));
@@ -75,15 +79,29 @@ export function SignIn(props: SignInProps) {
           {(provider) => (
             <>
               <div class="actions">
-                <a class="button" href={"/api/v1/sso?next=" + encodeURIComponent(next())} onClick={() => remember("next", next())}>
-                  {text.sso(provider())}
-                </a>
+                {props.ssoButton ?? (
+                  <a
+                    class="button"
+                    classList={{ primary: requiresSso() }}
+                    href={`${basePath}/api/v1/sso?next=${encodeURIComponent(next().slice(basePath.length))}`}
+                    onClick={() => remember("next", next())}
+                  >
+                    {text.sso(provider())}
+                  </a>
+                )}
               </div>
-              <p class="divider">{text.or}</p>
+              <Show when={!requiresSso() || step() === "key"}>
+                <p class="divider">{text.or}</p>
+              </Show>
             </>
           )}
         </Show>
         <Switch>
+          <Match when={step() === "password" && requiresSso()}>
+            <div class="prompt-links">
+              <StepLink to="key">{text.useKey}</StepLink>
+            </div>
+          </Match>
           <Match when={step() === "password"}>
             <Form submit={text.submit} onSubmit={() => signIn({ email: email(), password: password() })}>
               <EmailField value={email()} onInput={setEmail} autofocus />
@@ -107,11 +125,11 @@ export function SignIn(props: SignInProps) {
               <Field label={text.key} type="password" autocomplete="current-password" value={key()} onInput={setKey} required autofocus />
             </Form>
             <div class="prompt-links">
-              <StepLink to="password">{text.usePassword}</StepLink>
+              <StepLink to="password">{requiresSso() ? text.back : text.usePassword}</StepLink>
             </div>
           </Match>
         </Switch>
-        <Show when={step() !== "code" && (props.onSignUp || options.value()?.sign_up === "open")}>
+        <Show when={step() !== "code" && !requiresSso() && (props.onSignUp || options.value()?.sign_up === "open")}>
           <p class="prompt-foot">
             {text.noAccount}{" "}
             <Show

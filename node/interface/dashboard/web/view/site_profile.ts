@@ -4,9 +4,11 @@ import { type Accessor, createMemo } from "solid-js";
 import type { Goal, Query } from "../api/types";
 import { noGoal } from "../model/address";
 import { noProperty, remainder } from "../model/dimensions";
+import { shows } from "../model/guest_scope";
 import type { SiteFeatures } from "../model/metrics";
 import { amounts } from "../model/values";
 import { createReport, hasFinished } from "./report";
+import { useClient } from "./session";
 
 /** The maximum number of event names or property keys to fetch. */
 const namesMax = 200;
@@ -40,6 +42,7 @@ export function createSiteProfile(
   range: Accessor<Query["date_range"] | null>,
   refreshTick: Accessor<number>,
 ): Accessor<SiteProfile> {
+  const { guestScope } = useClient();
   const breakdownQuery = (dimension: string, date_range: Query["date_range"], metrics: string[]): Query => ({
     site_id: domain(),
     date_range,
@@ -47,25 +50,34 @@ export function createSiteProfile(
     metrics,
     pagination: { limit: namesMax },
   });
-  const names = createReport(() => breakdownQuery("event:name", "all", ["events", "total_revenue"]), liveTick);
+  const metrics = guestScope?.hide_sales ? ["events"] : ["events", "total_revenue"];
+  const hasNames = shows(guestScope, "goals");
+  const names = createReport(() => (hasNames ? breakdownQuery("event:name", "all", metrics) : null), liveTick);
+  // A guest's list of events lacks the rare ones, so only the totals show whether the site has events and sales.
+  const totals = guestScope ? createReport(() => ({ site_id: domain(), date_range: "all", metrics }), liveTick) : names;
   const properties = createReport(() => {
     const dates = range();
-    return dates ? breakdownQuery("event:props", dates, ["events"]) : null;
+    return dates && shows(guestScope, "properties") ? breakdownQuery("event:props", dates, ["events"]) : null;
   }, refreshTick);
 
   // Once it is true, it stays true while the next request loads.
-  const isSettled = createMemo((was) => was === true || hasFinished(names));
+  const isSettled = createMemo((was) => was === true || (hasFinished(totals) && (!hasNames || hasFinished(names))));
 
   const profile = (): SiteProfile => {
     const events = (names.response()?.results ?? []).map((row) => ({ name: row.dimensions[0] ?? "", revenue: amounts(row.metrics[1]) }));
     const sales = events.filter(({ revenue }) => revenue.length > 0);
-    const most = sales.flatMap(({ revenue }) => revenue).toSorted((a, b) => b.value - a.value)[0];
-    const meta = names.response()?.meta;
+    const rows = totals.response()?.results ?? [];
+    const hasEvents = guestScope ? !!rows[0]?.metrics[0] : rows.length > 0;
+    const most = rows.flatMap((row) => amounts(row.metrics[1])).toSorted((a, b) => b.value - a.value)[0];
+    const meta = totals.response()?.meta;
+    const withRevenue = goals().filter(({ event }) => sales.some((sale) => sale.name === event));
+    // A guest's filter has one value, so it cannot combine several goals.
+    const salesGoals = guestScope && withRevenue.length > 1 ? [] : withRevenue;
     return {
       isSettled: isSettled(),
-      isEmpty: !!meta && events.length === 0 && !meta.imports_included && !meta.imports_warning,
-      firstDay: events.length > 0 ? (meta?.date_range?.[0].slice(0, 10) ?? null) : null,
-      goals: goals().map(({ name, event }) => ({ name, hasRevenue: sales.some((sale) => sale.name === event) })),
+      isEmpty: !!meta && !hasEvents && !meta.imports_included && !meta.imports_warning,
+      firstDay: hasEvents ? (meta?.date_range?.[0].slice(0, 10) ?? null) : null,
+      goals: goals().map((goal) => ({ name: goal.name, hasRevenue: salesGoals.includes(goal) })),
       sales: sales.map(({ name }) => name),
       events: events.map(({ name }) => name).filter((name) => !automaticEvents.includes(name) && !name.startsWith("(")),
       currency: most?.currency ?? null,
@@ -95,7 +107,7 @@ export function selectGoals(profile: SiteProfile, chosen: string | null, hasOrde
 }
 
 export const featuresOf = (profile: SiteProfile, selection: GoalSelection): SiteFeatures => ({
-  hasSales: profile.sales.length > 0,
+  hasSales: profile.currency !== null,
   hasGoal: selection.hasOrderGoal || selection.goals.length > 0,
   hasOrderGoal: selection.hasOrderGoal,
 });

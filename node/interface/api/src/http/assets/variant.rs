@@ -50,6 +50,11 @@ impl AssetVariant {
         ]
     }
 
+    /// Returns the ETag and the contents, unless this variant is compressed.
+    pub(super) fn uncompressed(&self) -> Option<(&str, &[u8])> {
+        (self.encoding == ContentEncoding::Identity).then_some((self.etag.as_str(), &*self.bytes))
+    }
+
     fn from_file(encoding: ContentEncoding, file: EmbeddedFile) -> Self {
         let hash = file.metadata.sha256_hash();
         Self {

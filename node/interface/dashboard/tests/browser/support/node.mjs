@@ -80,6 +80,10 @@ export async function startNode({ joins, settings, port = 0 } = {}) {
     if (!response.ok) throw new Error(`${method} ${path} returned ${response.status}: ${result}`);
     return result ? JSON.parse(result) : undefined;
   };
+  const cliAt = async (server, ...words) => {
+    const { stdout } = await run(program, [...words, "--json", "--server", server, "--token", token], { maxBuffer: 1 << 24 });
+    return JSON.parse(stdout);
+  };
   const post = (path, body) => api("POST", path, body);
 
   return {
@@ -91,10 +95,9 @@ export async function startNode({ joins, settings, port = 0 } = {}) {
     /** Sends a request with the admin key and returns its JSON response. Fails unless the status is 2xx. */
     api,
     /** Runs a CLI command against this node and returns its JSON output. */
-    async cli(...words) {
-      const { stdout } = await run(binary(), [...words, "--json", "--server", url, "--token", token], { maxBuffer: 1 << 24 });
-      return JSON.parse(stdout);
-    },
+    cli: (...words) => cliAt(url, ...words),
+    /** Like `cli`, with the address of a proxy as the first argument. */
+    cliAt,
     query: (body) => post("/api/v2/query", body),
     post,
     delete: (path) => api("DELETE", path),

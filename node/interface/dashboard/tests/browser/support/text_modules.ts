@@ -13,10 +13,12 @@ export { linkText as link } from "../../../web/auth/link_text";
 export { signInText as signIn } from "../../../web/auth/text";
 export { changesText as changes } from "../../../web/changes/text";
 export { homeText as home } from "../../../web/home/text";
+export { holdingsText as holdings } from "../../../web/kit/holdings_text";
 export { membersText as members } from "../../../web/kit/members_text";
 export { uploadText as upload } from "../../../web/kit/upload_text";
 export { reportsText as reports } from "../../../web/reports/text";
 export { explain as dropReason } from "../../../web/site/reasons";
+export { scopeText as scope } from "../../../web/site/records/scope_text";
 export { recordsText as records } from "../../../web/site/records/text";
 export {
   keysText as keys,

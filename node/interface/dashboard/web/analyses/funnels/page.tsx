@@ -23,12 +23,14 @@ const nameCharactersMax = 100;
 
 export default function FunnelsPage(props: ReportProps) {
   const client = useClient();
+  // A guest gets only the saved funnels, without a breakdown or a trend.
+  const isLimited = !!client.guestScope;
   const funnels = createRecords(() => props.site.domain, "funnels");
   const [editing, setEditing] = createSignal<"new" | "current" | null>(null);
   const [name, setName] = createSignal<string | null>(null);
 
   const isListed = (): boolean => funnels.isLoaded() || funnels.error() !== null;
-  const custom = createMemo(() => readDefinition(url().searchParams));
+  const custom = createMemo(() => (isLimited ? null : readDefinition(url().searchParams)));
   const selected = (): string => option("funnel") ?? (custom() ? "" : String(funnels.list()[0]?.id ?? "suggested"));
   const find = (id: string) => funnels.list().find((funnel) => String(funnel.id) === id);
   const saved = () => find(selected());
@@ -36,7 +38,7 @@ export default function FunnelsPage(props: ReportProps) {
   const suggestion = createAnalysis(
     "funnel/suggestion",
     props.state,
-    () => (isListed() && selected() === "suggested" ? { filters: [] } : null),
+    () => (!isLimited && isListed() && selected() === "suggested" ? { filters: [] } : null),
     { isCompared: false },
   );
   const definition = createMemo((): Definition | null => {
@@ -47,6 +49,7 @@ export default function FunnelsPage(props: ReportProps) {
   const dimension = (): string => dimensionOption("visit:device");
   const funnel = createAnalysis("funnel", props.state, () => {
     const chosen = definition();
+    if (isLimited) return chosen;
     return chosen && { ...chosen, dimension: dimension(), interval: trendInterval(props), limit: rowsMax };
   });
 
@@ -63,11 +66,11 @@ export default function FunnelsPage(props: ReportProps) {
         label={funnelsText.funnel}
         isLabelHidden
         value={custom() ? "" : selected()}
-        values={[...funnels.list().map(({ id }) => String(id)), "suggested"]}
+        values={[...funnels.list().map(({ id }) => String(id)), ...(isLimited ? [] : ["suggested"])]}
         name={menuName}
         onChange={open}
       />
-      <Show when={definition()}>
+      <Show when={definition() && !isLimited}>
         <button type="button" onClick={() => setEditing("current")}>
           {funnelsText.edit}
         </button>
@@ -89,19 +92,32 @@ export default function FunnelsPage(props: ReportProps) {
           </ConfirmButton>
         )}
       </Show>
-      <button type="button" onClick={() => setEditing("new")}>
-        {funnelsText.create}
-      </button>
+      <Show when={!isLimited}>
+        <button type="button" onClick={() => setEditing("new")}>
+          {funnelsText.create}
+        </button>
+      </Show>
     </>
   );
   return (
     <>
-      <Card title={funnelsText.title} controls={controls} download={definition() ? funnel.download : undefined}>
+      <Card
+        title={funnelsText.title}
+        controls={(!isLimited || funnels.list().length > 0) && controls}
+        download={definition() ? funnel.download : undefined}
+      >
         <Switch fallback={<p class="note muted">{funnels.error() ?? funnelsText.gone}</p>}>
           <Match when={definition()}>
-            <Result page={props} of={funnel} empty={({ steps }) => !steps[0]?.visitors && funnelsText.empty}>
+            <Result
+              page={props}
+              of={funnel}
+              empty={({ steps }) => !steps[0]?.visitors && (isLimited ? text.guests.tooFew : funnelsText.empty)}
+            >
               {FunnelBars}
             </Result>
+          </Match>
+          <Match when={isLimited && isListed()}>
+            <p class="note muted">{funnels.error() ?? (funnels.list().length > 0 ? funnelsText.gone : funnelsText.noneSaved)}</p>
           </Match>
           <Match when={!isListed() || selected() === "suggested"}>
             <Result page={props} of={suggestion}>
@@ -111,7 +127,7 @@ export default function FunnelsPage(props: ReportProps) {
         </Switch>
       </Card>
       {/* The menu stays available after an error, which the dimension may have caused. */}
-      <Show when={funnel.error() ? option("by") : funnel.response()?.steps[0]?.visitors}>
+      <Show when={!isLimited && (funnel.error() ? option("by") : funnel.response()?.steps[0]?.visitors)}>
         <Card
           title={funnelsText.breakdown}
           controls={<DimensionChoice value={dimension()} propertyKeys={props.state.profile().propertyKeys} />}

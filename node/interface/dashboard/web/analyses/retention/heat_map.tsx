@@ -5,6 +5,7 @@ import type { CohortRow } from "../../api/generated";
 import { dimensionLabel, valueLabel } from "../../model/dimensions";
 import { formatShort, formatTick, formatValue } from "../../model/format";
 import { Show } from "../../view/conditional";
+import { useClient } from "../../view/session";
 import { Explain } from "../../visits/explain";
 import { formatRate, inSentence, rate } from "../format";
 import { Name, rowsShownMax, type Shown, Table } from "../parts";
@@ -15,7 +16,10 @@ import { retentionText } from "./text";
 export function HeatMap(props: Shown<"retention"> & { isBreakdown?: boolean }) {
   const interval = () => props.options.interval ?? "week";
   const dimension = (): string => props.options.dimension ?? "";
-  const rows = (): CohortRow[] => (props.isBreakdown ? props.result.breakdown.slice(0, rowsShownMax) : props.result.cohorts);
+  const { guestScope } = useClient();
+  // A cohort that is hidden from a guest arrives without people.
+  const cohorts = (): CohortRow[] => props.result.cohorts.filter(({ people }) => people > 0 || !guestScope);
+  const rows = (): CohortRow[] => (props.isBreakdown ? props.result.breakdown.slice(0, rowsShownMax) : cohorts());
   const offsets = createMemo(() => props.result.total.eligible.flatMap((people, offset) => (offset > 0 && people > 0 ? [offset] : [])));
   const highest = createMemo(() => highestRate(rows()));
   const hasBuyers = (): boolean => props.result.total.customers > 0;

@@ -7,6 +7,7 @@ import { SetupLink } from "../../reports/parts";
 import { text } from "../../text";
 import { Show } from "../../view/conditional";
 import type { ReportProps } from "../../view/dashboard_state";
+import { useClient } from "../../view/session";
 import { Choice, DimensionChoice, datesOf } from "../controls";
 import { rate } from "../format";
 import { choiceOption, dimensionOption, setOptions } from "../options";
@@ -18,9 +19,11 @@ import { HeatMap } from "./heat_map";
 import { retentionText } from "./text";
 import "./retention.css";
 
-const bases = ["first_visit", "first_order"] as const;
+const allBases = ["first_visit", "first_order"] as const;
 
 export default function RetentionPage(props: ReportProps) {
+  const { guestScope } = useClient();
+  const bases = allBases.filter((basis) => basis === "first_visit" || !guestScope?.hide_sales);
   const basis = () => choiceOption("cohort", bases) ?? (props.state.features().hasSales ? "first_order" : "first_visit");
   const intervals = () => cohortIntervals(datesOf(props.state));
   const interval = () => choiceOption("every", intervals().allowed) ?? intervals().preferred;
@@ -28,8 +31,7 @@ export default function RetentionPage(props: ReportProps) {
   const cohorts = createAnalysis("retention", props.state, () => ({
     cohort: basis(),
     interval: interval(),
-    dimension: dimension(),
-    limit: rowsMax,
+    ...(!guestScope && { dimension: dimension(), limit: rowsMax }),
   }));
   const controls = (
     <>
@@ -57,7 +59,9 @@ export default function RetentionPage(props: ReportProps) {
             <>
               <Show
                 when={shown.result.total.people > 0}
-                fallback={<p class="note muted">{retentionText.empty[shown.options.cohort ?? basis()]}</p>}
+                fallback={
+                  <p class="note muted">{guestScope ? text.guests.tooFew : retentionText.empty[shown.options.cohort ?? basis()]}</p>
+                }
               >
                 <Summary {...shown} />
                 <HeatMap {...shown} />
@@ -74,7 +78,7 @@ export default function RetentionPage(props: ReportProps) {
           )}
         </Result>
       </Card>
-      <Show when={cohorts.response()?.total.people}>
+      <Show when={!guestScope && cohorts.response()?.total.people}>
         <Card title={retentionText.breakdown} controls={<DimensionChoice value={dimension()} />}>
           <Result page={props} of={cohorts}>
             {(shown) => <HeatMap {...shown} isBreakdown />}

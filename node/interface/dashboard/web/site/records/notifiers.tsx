@@ -97,6 +97,7 @@ function Notifier(props: {
       detail={
         <>
           <p>{summary(props.record)}</p>
+          <Show when={props.record.unconfirmed?.join(", ")}>{(addresses) => <p class="warning">{text.unconfirmed(addresses())}</p>}</Show>
           <Show when={props.record.problem}>{(problem) => <p>{describeProblem(problem())}</p>}</Show>
           <Show when={props.record.notices[0]}>{(notice) => <Notification notice={notice()} />}</Show>
           <p role="status" classList={{ warning: tested()?.is_sent === false }}>

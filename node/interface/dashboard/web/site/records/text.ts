@@ -12,7 +12,7 @@ const en = {
   links: {
     title: "Shared links",
     dialog: "Share this dashboard",
-    hint: "Anyone with the link can view this dashboard, including current visitors and sales, but cannot change it.",
+    hint: "Anyone with the link can view the reports that you choose, but cannot change anything.",
     none: "There are no shared links yet.",
     name: "Who is it for?",
     expiry: "Expires",
@@ -83,6 +83,8 @@ const en = {
     unmute: "Unmute",
     muteForDay: "Mute for 24 hours",
     test: "Test",
+    unconfirmed: (addresses: string) =>
+      `No emails go to ${addresses}. A recipient must first open the confirmation link, and must not have a disabled account.`,
     testSent: "The test message was delivered.",
     testFailed: (error: string) => `The test message was not delivered: ${error}`,
     details: "Details and history",
@@ -112,7 +114,7 @@ export const recordsText = localized(en, {
   links: {
     title: "Geteilte Links",
     dialog: "Dieses Dashboard teilen",
-    hint: "Jeder mit dem Link kann dieses Dashboard samt aktuellen Besuchern und Umsatz ansehen, aber nichts ändern.",
+    hint: "Jeder mit dem Link kann die von Ihnen gewählten Berichte ansehen, aber nichts ändern.",
     none: "Es gibt noch keine geteilten Links.",
     name: "Für wen ist der Link?",
     expiry: "Läuft ab",
@@ -184,6 +186,8 @@ export const recordsText = localized(en, {
     unmute: "Stummschaltung aufheben",
     muteForDay: "24 Stunden stummschalten",
     test: "Testen",
+    unconfirmed: (addresses) =>
+      `An ${addresses} gehen keine E-Mails. Empfänger müssen zuerst den Bestätigungslink öffnen und dürfen kein deaktiviertes Konto haben.`,
     testSent: "Die Testnachricht wurde zugestellt.",
     testFailed: (error) => `Die Testnachricht wurde nicht zugestellt: ${error}`,
     details: "Details und Verlauf",

@@ -13,6 +13,7 @@ import { formatShare } from "../../model/format";
 import { appText } from "../../text/app";
 import { Show } from "../../view/conditional";
 import { useClient } from "../../view/session";
+import { DomainProof } from "./domain_proof";
 import { createGenerations, isZoneChange } from "./generations";
 import { createDraft, ListSetting, type SectionProps, SwitchSetting } from "./section";
 import { generalText as text } from "./text/tracking";
@@ -41,6 +42,9 @@ export function General(props: SectionProps) {
           isForOwners={!client.rights.canControl}
         />
       </Card>
+      <Show when={props.site.team?.role === "owner"}>
+        <DomainProof {...props} />
+      </Show>
       <TimeZone {...props} />
       <Currency {...props} />
       <Card title={text.pause.title}>

@@ -23,6 +23,7 @@ import { Sharing } from "./sharing";
 import { sectionsText as text } from "./text/sections";
 import { Tracking } from "./tracking";
 import { Usage } from "./usage";
+import "../../style/figures.css";
 import "./settings.css";
 
 /** The importer is the largest part of the settings. */

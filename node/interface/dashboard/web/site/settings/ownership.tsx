@@ -2,13 +2,13 @@
 
 import { createSignal } from "solid-js";
 import { sitePath } from "../../api/client";
-import type { InvitationDocument, NewInvitation, TeamPage } from "../../api/generated";
+import type { HoldingKind, InvitationDocument, NewInvitation, TeamDocument, TeamPage } from "../../api/generated";
 import { signInOptions } from "../../api/sign_in";
 import type { Site } from "../../api/types";
 import { navigate } from "../../app/router";
-import { ConfirmButton, FormDialog } from "../../kit/confirm";
 import { CopyField } from "../../kit/copy";
 import { Field } from "../../kit/fields";
+import { HoldingsDialog } from "../../kit/holdings";
 import { Card, Name, Notice } from "../../kit/layout";
 import { createLoad } from "../../kit/load";
 import { createPaged, Item, PagedList, SearchField } from "../../kit/paged";
@@ -22,6 +22,8 @@ import { recordsText } from "../records/text";
 import { Deletion } from "./deletion";
 import type { SectionProps } from "./section";
 import { ownershipText as text } from "./text/access";
+
+const transferPath = (site: Site): string => `${sitePath(site.domain)}/transfer`;
 
 export function Ownership(props: SectionProps) {
   const client = useClient();
@@ -39,13 +41,15 @@ export function Ownership(props: SectionProps) {
 function MoveToTeam(props: SectionProps) {
   const client = useClient();
   const [movedTo, setMovedTo] = createSignal<string | null>(null);
+  const [target, setTarget] = createSignal<TeamDocument | null>(null);
   const teams = createPaged(async (query, signal) => {
     const current = props.site.team?.id;
     const page = await client.request<TeamPage>("GET", "/api/v1/teams", { query, signal });
     return { items: page.teams.filter(({ id, role }) => id !== current && (client.isOperator || role !== "viewer")), next: page.next };
   });
-  const move = async (team: number): Promise<void> => {
-    const site = await client.request<Site>("POST", `${sitePath(props.site.domain)}/transfer`, { body: { team } });
+  const move = async (team: number, keep: HoldingKind[]): Promise<void> => {
+    const site = await client.request<Site>("POST", transferPath(props.site), { body: { team, ...(keep.length > 0 && { keep }) } });
+    setTarget(null);
     setMovedTo(site.team?.name ?? null);
     props.onSite(site);
     // An editor of the new team is no longer an owner of the site.
@@ -61,19 +65,32 @@ function MoveToTeam(props: SectionProps) {
       <PagedList list={teams} empty={text.teams.none} {...(!client.isOperator && { search: text.teams.search })}>
         {(team) => (
           <Item title={<Name>{team.name}</Name>}>
-            <ConfirmButton
-              quiet
-              button={text.teams.move}
-              label={recordsText.actOn(text.teams.move, plainName(team.name))}
-              title={text.teams.confirmTitle(plainName(team.name))}
-              confirm={text.teams.confirm}
-              onConfirm={() => move(team.id)}
+            <button
+              type="button"
+              class="quiet"
+              aria-label={recordsText.actOn(text.teams.move, plainName(team.name))}
+              onClick={() => setTarget(team)}
             >
-              <p>{text.teams.warning}</p>
-            </ConfirmButton>
+              {text.teams.move}
+            </button>
           </Item>
         )}
       </PagedList>
+      <Show when={target()} keyed>
+        {(team) => (
+          <HoldingsDialog
+            title={text.teams.confirmTitle(plainName(team.name))}
+            submit={text.teams.confirm}
+            path={transferPath(props.site)}
+            team={team.id}
+            detail="person"
+            onSubmit={(keep) => move(team.id, keep)}
+            onClose={() => setTarget(null)}
+          >
+            <p>{text.teams.warning}</p>
+          </HoldingsDialog>
+        )}
+      </Show>
     </Card>
   );
 }
@@ -109,9 +126,12 @@ function HandOver(props: SectionProps) {
         )}
       </Show>
       <Show when={email() !== null}>
-        <FormDialog
+        <HoldingsDialog
           title={text.person.title}
           submit={email() ? text.person.send : text.person.createLink}
+          path={transferPath(props.site)}
+          detail="person"
+          isFixed
           onSubmit={invite}
           onClose={() => setEmail(null)}
         >
@@ -126,7 +146,7 @@ function HandOver(props: SectionProps) {
               autocomplete="off"
             />
           </Show>
-        </FormDialog>
+        </HoldingsDialog>
       </Show>
     </Card>
   );

@@ -1,15 +1,19 @@
 // Shared links, the public dashboard and the embedded view.
 
 import { createSignal } from "solid-js";
-import { FormDialog } from "../../kit/confirm";
+import type { GuestScope } from "../../api/generated";
 import { CopyField } from "../../kit/copy";
 import { Toggle } from "../../kit/fields";
 import { Card, Notice } from "../../kit/layout";
 import { paths } from "../../model/routes";
 import { embedCode } from "../../model/snippets";
+import { appText } from "../../text/app";
 import { Show } from "../../view/conditional";
+import { createRecords } from "../../view/records";
 import { useClient } from "../../view/session";
 import { SharedLinks } from "../records/links";
+import { defaultScope, describeScope, ScopeDialog } from "../records/scope";
+import { scopeText } from "../records/scope_text";
 import { recordsText } from "../records/text";
 import { ListSetting, type SectionProps } from "./section";
 import { sharingText as text } from "./text/access";
@@ -18,6 +22,10 @@ import { sectionsText } from "./text/sections";
 export function Sharing(props: SectionProps) {
   const client = useClient();
   const [isConfirming, setConfirming] = createSignal(false);
+  const [isEditing, setEditing] = createSignal(false);
+  const segments = createRecords(() => props.site.domain, "segments");
+  // Older nodes reject a scope, so the default one is not sent.
+  const publish = (scope: GuestScope) => props.save({ public: true, ...(scope !== defaultScope && { public_scope: scope }) });
   const address = (): string => location.origin + paths.site(props.site.domain);
   return (
     <>
@@ -34,6 +42,18 @@ export function Sharing(props: SectionProps) {
         />
         <Show when={props.site.public}>
           <CopyField label={text.public.address} value={address()} />
+          <Notice
+            tone={props.site.public_scope ? "info" : "warning"}
+            action={
+              client.rights.canControl && (
+                <button type="button" onClick={() => setEditing(true)}>
+                  {props.site.public_scope ? scopeText.change : scopeText.limit}
+                </button>
+              )
+            }
+          >
+            {props.site.public_scope ? `${scopeText.title}: ${describeScope(props.site.public_scope, segments)}` : scopeText.unlimitedHint}
+          </Notice>
         </Show>
       </Card>
       <Card title={text.embed.title} hint={text.embed.intro}>
@@ -51,14 +71,26 @@ export function Sharing(props: SectionProps) {
         </Show>
       </Card>
       <Show when={isConfirming()}>
-        <FormDialog
+        <ScopeDialog
           title={text.public.confirmTitle}
+          hint={text.public.warning}
           submit={text.public.confirm}
-          onSubmit={() => props.save({ public: true })}
+          scope={props.site.public_scope}
+          segments={segments}
+          onSave={publish}
           onClose={() => setConfirming(false)}
-        >
-          <p>{text.public.warning}</p>
-        </FormDialog>
+        />
+      </Show>
+      <Show when={isEditing()}>
+        <ScopeDialog
+          title={text.public.title}
+          hint={scopeText.changeHint}
+          submit={appText.save}
+          scope={props.site.public_scope}
+          segments={segments}
+          onSave={(public_scope) => props.save({ public_scope })}
+          onClose={() => setEditing(false)}
+        />
       </Show>
     </>
   );

@@ -1,6 +1,6 @@
 // The events of a site in one month, and its limits.
 
-import { createMemo, createSignal, For } from "solid-js";
+import { createMemo, createSignal } from "solid-js";
 import { sitePath } from "../../api/client";
 import type { QuotaDocument, UsagePage } from "../../api/generated";
 import { Select } from "../../kit/fields";
@@ -11,6 +11,7 @@ import { bucket, formatShare, formatValue } from "../../model/format";
 import { paths } from "../../model/routes";
 import { Show } from "../../view/conditional";
 import { useClient } from "../../view/session";
+import { Limits } from "./limits";
 import type { SectionProps } from "./section";
 import { usageText as text } from "./text/history";
 
@@ -62,37 +63,12 @@ export function Usage(props: SectionProps) {
           )}
         </Loaded>
       </Card>
-      <Card
-        title={text.limitsTitle}
-        hint={text.limitsHint}
-        actions={
-          <Show when={client.isOperator}>
-            <a class="button" href={paths.quota(props.site.domain)}>
-              {text.change}
-            </a>
-          </Show>
-        }
-      >
-        <Loaded load={quota}>
-          {(quota) => (
-            <table class="data-table">
-              <tbody>
-                <For each={Object.keys(text.limits) as (keyof typeof text.limits)[]}>
-                  {(name) => {
-                    const limit = () => quota().limits[name];
-                    return (
-                      <tr>
-                        <th scope="row">{text.limits[name]}</th>
-                        <td class="number">{limit() == null ? text.standard : limit() ? formatValue(limit()) : text.unlimited}</td>
-                      </tr>
-                    );
-                  }}
-                </For>
-              </tbody>
-            </table>
-          )}
-        </Loaded>
-      </Card>
+      <Limits
+        quota={quota}
+        labels={text.limits}
+        hint={props.site.team ? text.sharedLimitsHint : text.limitsHint}
+        editPath={paths.quota(props.site.domain)}
+      />
     </>
   );
 }

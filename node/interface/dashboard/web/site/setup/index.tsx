@@ -3,6 +3,7 @@
 import { createSignal } from "solid-js";
 import type { Site } from "../../api/types";
 import { Card, Notice, Page } from "../../kit/layout";
+import { basePath } from "../../model/base_path";
 import { paths } from "../../model/routes";
 import { isLoopback, type Target, type TrackerOption, trackerOptions } from "../../model/snippets";
 import { loadPreference, savePreference } from "../../storage";
@@ -25,7 +26,7 @@ export default function Setup(props: { site: Site }) {
     savePreference(preference, chosen.join());
   };
   const target = (): Target => ({
-    origin: location.origin,
+    origin: location.origin + basePath,
     domain: props.site.domain,
     needsConsent: props.site.require_consent,
     options: options(),

@@ -32,7 +32,7 @@ export const sharingText = localized(
       address: "Public address",
       confirmTitle: "Make this dashboard public",
       confirm: "Make public",
-      warning: "Anyone will be able to see your visitors, pages, sales, goals, segments and notes. Individual events stay private.",
+      warning: "Anyone will be able to see the reports that you choose here, including the names of pages, campaigns and products in them.",
     },
     embed: {
       title: "Embedding",
@@ -51,7 +51,7 @@ export const sharingText = localized(
       address: "Öffentliche Adresse",
       confirmTitle: "Dieses Dashboard veröffentlichen",
       confirm: "Veröffentlichen",
-      warning: "Jeder kann dann Ihre Besucher, Seiten, Umsätze, Ziele, Segmente und Notizen sehen. Einzelne Ereignisse bleiben privat.",
+      warning: "Jeder kann dann die hier gewählten Berichte sehen, samt den Namen der Seiten, Kampagnen und Produkte darin.",
     },
     embed: {
       title: "Einbetten",

@@ -129,6 +129,7 @@ export const usageText = localized(
     share: (share: string, limit: string) =>
       `${share} of the monthly limit of ${limit} events is used. Events beyond the limit are not counted.`,
     limitsTitle: "Limits",
+    sharedLimitsHint: "Your administrator sets these limits. The sites of a team share them, unless a site has its own.",
     limitsHint: "Your administrator sets these limits.",
     change: "Change limits",
     unlimited: "No limit",
@@ -143,6 +144,7 @@ export const usageText = localized(
       realtime_streams: "Open dashboards",
       sql_connections: "SQL connections",
       sql_statements: "Simultaneous SQL queries",
+      notifications_per_hour: "Notifications per hour",
       changes_per_minute: "Changes per minute",
       erasures: "Unfinished erasures",
     },
@@ -157,6 +159,8 @@ export const usageText = localized(
     share: (share, limit) =>
       `${share} des monatlichen Limits von ${limit} Ereignissen sind verbraucht. Weitere Ereignisse werden nicht gezählt.`,
     limitsTitle: "Limits",
+    sharedLimitsHint:
+      "Ihr Administrator legt diese Limits fest. Die Websites eines Teams teilen sie sich, sofern eine Website keine eigenen hat.",
     limitsHint: "Ihr Administrator legt diese Limits fest.",
     change: "Limits ändern",
     unlimited: "Unbegrenzt",
@@ -171,6 +175,7 @@ export const usageText = localized(
       realtime_streams: "Geöffnete Dashboards",
       sql_connections: "SQL-Verbindungen",
       sql_statements: "Gleichzeitige SQL-Abfragen",
+      notifications_per_hour: "Benachrichtigungen pro Stunde",
       changes_per_minute: "Änderungen pro Minute",
       erasures: "Laufende Löschungen",
     },

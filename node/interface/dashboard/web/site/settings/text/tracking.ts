@@ -11,6 +11,14 @@ export const generalText = localized(
       hint: "The history is kept. The old domain becomes an alias, so the installed snippet keeps working.",
     },
     aliases: { label: "Aliases", hint: "Events for these domains also count for this site. The prefix `www.` needs no alias." },
+    proof: {
+      title: "Proof of ownership",
+      hint: "A verified domain and its subdomains are reserved for your team, so no other team can add them or receive their visits.",
+      start: "Verify domain",
+      instructions: "Publish the code in one of two ways. Other teams' sites on this domain then lose their names, but keep their data.",
+      verify: "Verify",
+      proved: (domain: string) => `${domain} and its subdomains are reserved for your team.`,
+    },
     zone: {
       title: "Time zone",
       hint: "Days in reports begin and end in this time zone. After a change, past visits are counted again in the background.",
@@ -39,6 +47,15 @@ export const generalText = localized(
     aliases: {
       label: "Aliasse",
       hint: "Ereignisse für diese Domains zählen auch für diese Website. Das Präfix `www.` braucht keinen Alias.",
+    },
+    proof: {
+      title: "Nachweis der Inhaberschaft",
+      hint: "Eine bestätigte Domain und ihre Subdomains sind für Ihr Team reserviert. Kein anderes Team kann sie hinzufügen oder ihre Besuche erhalten.",
+      start: "Domain bestätigen",
+      instructions:
+        "Veröffentlichen Sie den Code auf eine von zwei Arten. Websites anderer Teams unter dieser Domain verlieren dann ihren Namen, behalten aber ihre Daten.",
+      verify: "Prüfen",
+      proved: (domain) => `${domain} und ihre Subdomains sind für Ihr Team reserviert.`,
     },
     zone: {
       title: "Zeitzone",

@@ -1,0 +1,1 @@
+import{ir as e,lr as t,yr as n}from"./index.js";var r=t(`<label class=checkbox><input type=checkbox>`);function i(t){return(()=>{var i=r(),a=i.firstChild;return a.addEventListener(`change`,e=>t.onChange(e.currentTarget.checked)),e(i,()=>t.label,null),n(()=>a.disabled=t.disabled),n(()=>a.checked=t.checked),i})()}export{i as t};
