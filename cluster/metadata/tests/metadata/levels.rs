@@ -17,7 +17,7 @@ use serde::{
 };
 
 /// The released levels, with the hashes of their lists. Each list includes the unreleased levels before it.
-const RELEASED: [(u32, &str); 11] = [
+const RELEASED: [(u32, &str); 12] = [
     (4, "d9d537e38e83b561"),
     (6, "4f7b01387cdb2247"),
     (7, "1eb9c40db31caaeb"),
@@ -29,6 +29,7 @@ const RELEASED: [(u32, &str); 11] = [
     (13, "b36a7acec8778876"),
     (14, "2b2125548b922ab3"),
     (15, "c8ba5ccdf6258ea0"),
+    (16, "51fc225ba08cde35"),
 ];
 
 fn in_workspace(path: &str) -> PathBuf {
