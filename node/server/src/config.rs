@@ -12,7 +12,6 @@ pub(crate) mod forecast;
 mod layers;
 #[cfg_attr(not(feature = "mirror"), path = "config/mirror_disabled.rs")]
 pub(crate) mod mirror;
-mod public_url;
 #[cfg(test)]
 mod reference;
 
@@ -431,7 +430,10 @@ impl Config {
         self.trusted_proxies()?;
         self.metrics_address()?;
         acme::validate(self)?;
-        public_url::validate(&self.public_url)?;
+        let url = &self.public_url;
+        if !(url.is_empty() || url.starts_with("https://") || url.starts_with("http://")) {
+            return Err("public_url must start with https:// or http://".to_owned());
+        }
         crate::telemetry::traces::parse_endpoint(&self.otlp_endpoint)?;
         check_levels(&self.log).map_err(|error| format!("log: {error}"))?;
         if !self.peer_advertised.is_empty() && !address::is_host_and_port(&self.peer_advertised) {

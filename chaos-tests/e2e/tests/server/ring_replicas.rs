@@ -104,6 +104,18 @@ async fn dead_node_causes_no_loss_of_live_replicas_and_can_rejoin() {
     })
     .await;
     let data = nodes.pop().unwrap().kill();
+    // The groups that the node led are a second finding until they have elected new leaders.
+    wait_for(async || {
+        let status: Value =
+            serde_json::from_slice(&nodes[1].cli_as(&token, &["status", "--json"]).stdout)?;
+        let findings = &status["summary"]["findings"];
+        ensure!(
+            findings[0]["kind"] == "silent" && findings[1].is_null(),
+            "{findings}"
+        );
+        Ok(())
+    })
+    .await;
     let status = wait_for_status_code(&nodes[1], &token, AT_RISK).await;
     let advice = first_line(&status);
     assert_wording("status_with_dead_node", &advice);

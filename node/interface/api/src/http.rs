@@ -22,6 +22,7 @@ mod imports;
 mod keys;
 mod links;
 mod middleware;
+mod public_url;
 mod query;
 mod quotas;
 mod rates;

@@ -73,7 +73,8 @@ impl Page {
                 "sh" => Language::Shell,
                 "sql" => Language::Sql,
                 "toml" => Language::Settings,
-                "text" | "html" | "js" | "json" | "mermaid" | "properties" | "python" | "rust" => {
+                "text" | "html" | "js" | "json" | "mermaid" | "nginx" | "properties" | "python"
+                | "rust" => {
                     continue;
                 }
                 // A shell block under another name would otherwise escape the test.

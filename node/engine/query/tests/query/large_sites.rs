@@ -267,13 +267,13 @@ fn a_person_whose_run_began_the_day_before_is_not_in_the_cohort_of_its_second_vi
 
 #[test]
 fn a_cohort_has_the_orders_that_a_server_sent_before_the_first_visit() {
-    let on_day = |day: u64| hit(START, 1, "/").with_lasting_id().later(day * 86_400);
+    let on_day = |day: u64| hit(START, 1, "/").with_lasting_id().later(day * DAY);
     let order = |day| {
         on_day(day)
             .named("purchase")
             .with_revenue("EUR", 1_000_000)
-            .without_browser()
-            .passive()
+            .with_extras(json!({"order_id": format!("A-{day}")}))
+            .remote()
             .with_order_records()
     };
     let site = stored(

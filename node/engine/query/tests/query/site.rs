@@ -20,8 +20,8 @@ use ringtail_analytics::{
 use ringtail_api_model::AnalysisKind;
 use ringtail_proto::{
     Acquisition, ClientInfo, CurrencyCode, Event, EventExtras, EventFlags, EventId, Generation,
-    Geo, LogIndex, Revenue, RowReadError, RowReader, RowWrite, SiteId, SiteRow, Tenant, Text,
-    UnixMillis, VisitorId,
+    Geo, LogIndex, Presence, Revenue, RowReadError, RowReader, RowWrite, SiteId, SiteRow, Tenant,
+    Text, UnixMillis, VisitorId,
     stored::{
         BatchWriter, Goal, SiteCommand, SiteSettings, ZoneTransition, goal::Condition,
         site_command::Change,
@@ -180,6 +180,11 @@ impl Hit {
 
     pub(crate) fn passive(mut self) -> Self {
         self.flags |= EventFlags::NOT_INTERACTIVE;
+        self
+    }
+
+    pub(crate) const fn remote(mut self) -> Self {
+        self.flags |= Presence::Remote.flags();
         self
     }
 

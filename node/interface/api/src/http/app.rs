@@ -9,7 +9,7 @@ use ringtail_services::{NodeServices, forecast::ForecastService};
 
 use super::{
     health::{HealthView, MetricsRenderer},
-    session::PublicUrl,
+    public_url::PublicUrl,
 };
 
 /// Returns the routes of a node that is still replaying its log.
@@ -34,7 +34,7 @@ pub fn ready_routes(
     public_url: &str,
 ) -> impl Fn(&mut ServiceConfig) + Send + Sync + use<> {
     let view = web::Data::new(health);
-    let public_url = web::Data::new(PublicUrl(public_url.trim_end_matches('/').to_owned()));
+    let public_url = web::Data::new(PublicUrl::new(public_url));
     let metrics = web::Data::new(metrics);
     let access = web::Data::new(services.admin.access.clone());
     let admin = web::Data::new(services.admin.clone());

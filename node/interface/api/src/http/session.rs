@@ -19,16 +19,13 @@ use ringtail_services::{
     forecast::ForecastService,
 };
 
-use super::{Credential, HttpError, TlsConnection, credential, service};
+use super::{Credential, HttpError, TlsConnection, credential, public_url::PublicUrl, service};
 
 /// How long a browser stays signed in with a key after it last opened the page: 90 days.
 const KEY_SECONDS_MAX: u32 = 90 * 86_400;
 
 /// Ends the value of a `Secure` cookie. Browsers do not send a cookie's attributes, and a renewal must not weaken them.
 const SECURE_SUFFIX: &str = ".s";
-
-/// The `public_url` setting without a trailing slash, or an empty string.
-pub(super) struct PublicUrl(pub(super) String);
 
 /// Returns the signed-in caller and renews the cookie.
 pub(super) async fn show(
@@ -220,16 +217,14 @@ pub(super) fn is_encrypted(request: &HttpRequest) -> bool {
 
 fn public_url(request: &HttpRequest) -> Option<&str> {
     let url = request.app_data::<web::Data<PublicUrl>>()?;
-    Some(url.0.as_str()).filter(|url| !url.is_empty())
+    Some(url.url.as_str()).filter(|url| !url.is_empty())
 }
 
 /// Returns the path of `public_url`, such as `/stats`, or an empty string.
 pub(super) fn base_path(request: &HttpRequest) -> &str {
-    let path = || {
-        let (_, rest) = public_url(request)?.split_once("://")?;
-        rest.get(rest.find('/')?..)
-    };
-    path().unwrap_or_default()
+    request
+        .app_data::<web::Data<PublicUrl>>()
+        .map_or("", |url| &url.base_path)
 }
 
 /// Returns the origin of `public_url` as browsers send it, without the scheme's default port.

@@ -11,16 +11,23 @@ thread_local! {
 
 /// Changes the links of the dashboard's page. The dashboard reads the base path from the URL of its script.
 pub(super) fn page(variants: Vec<AssetVariant>, base: &str) -> Vec<AssetVariant> {
-    insert(variants, "=\"", base, "/assets/")
+    replace(variants, base, "=\"/assets/", &format!("=\"{base}/assets/"))
 }
 
-/// Changes the default endpoint of a tracker. The script's own URL cannot supply the base path, because sites serve
-/// copies of it from any folder.
+/// Makes a tracker send its events below the base path if it was loaded from there. A site that serves it from another
+/// folder of its own host forwards `/api/event`.
 pub(super) fn script(variants: Vec<AssetVariant>, base: &str) -> Vec<AssetVariant> {
-    insert(variants, ".origin+\"", base, "/api/event\"")
+    let pattern = base.replace('.', "[.]");
+    let endpoint = format!(r#".href.match("^[^/]*//[^/]*({pattern}(?=/))?")[0]+"/api/event""#);
+    replace(variants, base, r#".origin+"/api/event""#, &endpoint)
 }
 
-fn insert(variants: Vec<AssetVariant>, before: &str, base: &str, after: &str) -> Vec<AssetVariant> {
+fn replace(
+    variants: Vec<AssetVariant>,
+    base: &str,
+    original: &str,
+    changed: &str,
+) -> Vec<AssetVariant> {
     if base.is_empty() {
         return variants;
     }
@@ -28,9 +35,9 @@ fn insert(variants: Vec<AssetVariant>, before: &str, base: &str, after: &str) ->
         return variants;
     };
     let compose = || {
-        let (text, original) = (String::from_utf8_lossy(bytes), format!("{before}{after}"));
-        if text.contains(&original) {
-            AssetVariant::composed(text.replace(&original, &format!("{before}{base}{after}")))
+        let text = String::from_utf8_lossy(bytes);
+        if text.contains(original) {
+            AssetVariant::composed(text.replace(original, changed))
         } else {
             variants.clone()
         }
@@ -52,7 +59,11 @@ mod tests {
                 let variants = script(AssetVariant::embedded::<Tracker>(name), base);
                 let plain = variants.iter().find_map(AssetVariant::uncompressed);
                 let text = String::from_utf8_lossy(plain.unwrap().1);
-                assert!(text.contains(&format!("\"{base}/api/event\"")), "{name}");
+                assert_eq!(
+                    text.contains(&format!("({base}(?=/))")),
+                    !base.is_empty(),
+                    "{name}"
+                );
             }
         }
     }

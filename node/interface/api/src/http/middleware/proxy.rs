@@ -20,12 +20,10 @@ pub(super) fn strip_base_path(request: &mut ServiceRequest) {
     if base.is_empty() {
         return;
     }
-    let uri = stripped_uri(request, base);
-    if let Ok(prefix) = HeaderValue::from_str(base) {
-        let name = HeaderName::from_static("x-forwarded-prefix");
-        request.headers_mut().insert(name, prefix);
-    }
-    if let Some(uri) = uri {
+    if let (Some(uri), Ok(prefix)) = (stripped_uri(request, base), HeaderValue::from_str(base)) {
+        request
+            .headers_mut()
+            .insert(HeaderName::from_static("x-forwarded-prefix"), prefix);
         request.match_info_mut().get_mut().update(&uri);
         request.head_mut().uri = uri;
     }
