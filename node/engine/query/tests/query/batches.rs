@@ -114,8 +114,9 @@ fn a_filter_that_needs_whole_visits_and_excludes_none_changes_no_row() {
                     let together = site.table(in_march(metrics, by, json!([filter])));
                     let alone =
                         site.table(in_march(metrics, by, json!([undecided, ["not", never]])));
+                    let rows_min = if tests_events || by.is_empty() { 1 } else { 2 };
                     assert!(
-                        together.lines().count() > usize::from(index < 2 && !by.is_empty()),
+                        together.lines().count() >= by.len().max(rows_min),
                         "seed {seed}: {by:?} {filter}"
                     );
                     assert_eq!(together, alone, "seed {seed}: {by:?} {filter}");
