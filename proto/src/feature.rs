@@ -189,4 +189,8 @@ features! {
         /// HTTPS certificates that the ring obtains by ACME.
         Certificates,
     }
+    17 => {
+        /// One command with which a node records the progress of many erasures.
+        BatchedPurges,
+    }
 }

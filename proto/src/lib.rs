@@ -53,7 +53,7 @@ pub use page_name::page_name;
 pub use page_pattern::{matches_page, matches_page_exactly};
 pub use placeholder::{is_placeholder_before_order_records, is_placeholder_id};
 pub use presence::{Presence, PresenceEvidence};
-pub use quota::Quota;
+pub use quota::{Quota, QuotaLimit};
 pub use row::{RowReadError, RowReader, RowWrite, SiteRow};
 pub use site_config::{InvalidSetting, SettingsSchema, SiteConfig};
 pub use tenant::Tenant;

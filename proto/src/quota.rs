@@ -51,6 +51,52 @@ pub struct Quota {
     pub notifications_per_hour: u32,
 }
 
+/// A limit of the [`Quota`] that several sites can share.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct QuotaLimit(&'static str);
+
+/// Declares a constant for each field. A name that is not a field does not compile.
+macro_rules! quota_limits {
+    ($($constant:ident = $field:ident,)+) => {
+        impl QuotaLimit {
+            $(
+                #[doc = concat!("The limit [`Quota::", stringify!($field), "`].")]
+                pub const $constant: Self = {
+                    let _ = std::mem::offset_of!(Quota, $field);
+                    Self(stringify!($field))
+                };
+            )+
+        }
+    };
+}
+
+quota_limits! {
+    AUDIT_RECORDS = audit_records,
+    CHANGES_PER_MINUTE = changes_per_minute,
+    ERASURES = erasures,
+    EVENTS_PER_MONTH = events_per_month,
+    EVENTS_PER_SECOND = events_per_second,
+    IMPORT_CHUNKS = import_chunks,
+    KEYS = keys,
+    NOTIFICATIONS_PER_HOUR = notifications_per_hour,
+    REALTIME_STREAMS = realtime_streams,
+    RECORD_BYTES = record_bytes,
+    REPORTS = reports,
+    SIGN_IN_LINKS = sign_in_links,
+    SITES = sites,
+    SQL_CONNECTIONS = sql_connections,
+    SQL_STATEMENTS = sql_statements,
+    SUBSCRIPTIONS = subscriptions,
+}
+
+impl QuotaLimit {
+    /// Returns the name of the limit in the API and in stored overrides.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        self.0
+    }
+}
+
 impl Quota {
     /// The longest retention that can be set, which is a hundred years.
     pub const RETENTION_DAYS_MAX: u32 = 36_525;

@@ -13,6 +13,7 @@ mod journal_check;
 mod named_copy;
 mod purge;
 mod replacement;
+mod shared_syncs;
 
 use std::{
     collections::BTreeSet,
@@ -37,6 +38,7 @@ use generations::{KeyspaceGenerations, REPLICAS};
 use group::{EmbeddedGroup, is_damage};
 use named_copy::{CurrentRows, NamedCopy};
 use replacement::EmbeddedReplacement;
+use shared_syncs::SharedSyncs;
 
 pub use journal_check::JournalTail;
 pub use named_copy::{NamedRows, read_named_copy};
@@ -92,6 +94,7 @@ struct SharedStoreState {
     /// The keyspaces in which a read has found damage, by group and generation.
     damaged: RwLock<BTreeSet<(GroupId, u64)>>,
     written_bytes: AtomicU64,
+    syncs: SharedSyncs,
     /// The disk was full, so commits stay in memory until the engine is reopened.
     is_waiting: AtomicBool,
     /// The number of background failures of the engine since the disk was last nearly full, which may have caused them.
@@ -145,6 +148,7 @@ impl EmbeddedStore {
             generations,
             damaged: RwLock::new(damaged),
             written_bytes: AtomicU64::new(0),
+            syncs: SharedSyncs::default(),
             is_waiting: AtomicBool::new(false),
             unexplained_failures: AtomicU32::new(0),
             poison: OnceLock::new(),
@@ -200,12 +204,14 @@ impl CheckpointStore for EmbeddedStore {
     }
 
     fn persist(&self) -> Result<(), StoreError> {
-        let engine = self.shared.engine()?;
-        self.shared.link_journal(&engine)?;
-        self.shared.persist(&engine)?;
-        drop(engine);
-        self.shared.try_persist_copy();
-        Ok(())
+        self.shared.syncs.run(|| {
+            let engine = self.shared.engine()?;
+            self.shared.link_journal(&engine)?;
+            self.shared.persist(&engine)?;
+            drop(engine);
+            self.shared.try_persist_copy();
+            Ok(())
+        })
     }
 
     fn rewrite_named_copy(&self) -> Result<(), StoreError> {

@@ -38,7 +38,7 @@ pub use breaker::Breaker;
 pub use clock::{Clock, FixedClock, SystemClock};
 pub use job_clock::{AdjustableClock, JobTimer};
 pub use jobs::{JobRunner, ticker};
-pub use priority::{pause_for_urgent, run_urgent};
+pub use priority::{pause_for_urgent, processor_time, run_urgent};
 pub use steady_clock::SteadyClock;
 
 /// The nice increment of background threads. It gives them about a tenth of the normal scheduler weight.

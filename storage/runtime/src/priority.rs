@@ -71,7 +71,9 @@ fn due_pause() -> Option<Duration> {
     is_due.then(|| PAUSE_MAX.min(PAUSE_RATIO * worked))
 }
 
-fn processor_time() -> Duration {
+/// Returns the CPU time that the calling thread has used.
+#[must_use]
+pub fn processor_time() -> Duration {
     ThreadTime::try_now().map_or(Duration::ZERO, |time| time.as_duration())
 }
 

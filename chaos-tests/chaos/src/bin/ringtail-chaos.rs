@@ -63,6 +63,9 @@ struct Arguments {
     /// Maximum time in seconds after a fault is healed until every partition acknowledges by quorum.
     #[arg(long, default_value_t = 15)]
     live_seconds_max: u64,
+    /// Maximum factor by which a greedy tenant may raise the 99th percentile of another team's report times.
+    #[arg(long, default_value_t = 2)]
+    slowdown_max: u32,
     /// Number of access log lines imported before the first fault, so that snapshots have many chunks.
     #[arg(long, default_value_t = 200_000)]
     history_lines: u64,
@@ -89,6 +92,7 @@ impl Arguments {
             duration: None,
             batches_per_second: self.batches_per_second,
             live_after_max: Duration::from_secs(self.live_seconds_max),
+            slowdown_max: self.slowdown_max,
             history_lines: self.history_lines,
         }
     }
@@ -264,7 +268,7 @@ mod tests {
     #[test]
     fn replay_command_reproduces_all_options_of_the_plan() {
         let most = "cargo xtask chaos --seed 7 --nodes 5 --partitions 4 --batches-per-second 20 \
-                    --live-seconds-max 60 --history-lines 1000 --loopback";
+                    --live-seconds-max 60 --slowdown-max 9 --history-lines 1000 --loopback";
         let round = Some(Duration::from_secs(170));
         check(&format!("{most} --minutes 3"), round);
         check(

@@ -266,7 +266,7 @@ impl FaultKind {
     }
 
     /// Creates a fault of this kind with a randomly chosen target.
-    pub(super) fn create(self, random: &mut ChaCha8Rng) -> Box<dyn RingFault> {
+    pub(super) fn create(self, random: &mut ChaCha8Rng, slowdown_max: u32) -> Box<dyn RingFault> {
         let victim = random.random_range(0..u8::MAX);
         let coin_flip = random.random_bool(0.5);
         match self {
@@ -317,7 +317,7 @@ impl FaultKind {
             }
             Self::LostZone => Box::new(several_nodes::LostZone::default()),
             Self::TwoOfFiveLost => Box::new(several_nodes::TwoOfFiveLost::new(victim)),
-            Self::GreedyTenant => Box::new(greedy_tenant::GreedyTenant::new(victim)),
+            Self::GreedyTenant => Box::new(greedy_tenant::GreedyTenant::new(victim, slowdown_max)),
             Self::LostMajority => Box::new(lost_majority::LostMajority::new(victim)),
             Self::OldCopy => Box::new(membership::OldCopy::new(victim, coin_flip)),
         }

@@ -55,6 +55,8 @@ pub struct ChaosRoundOptions {
     pub batches_per_second: u32,
     /// The maximum time from the end of a heal until every partition acknowledges by quorum.
     pub live_after_max: Duration,
+    /// The maximum factor by which a greedy tenant may raise the 99th percentile of another team's report times.
+    pub slowdown_max: u32,
     /// The number of access log lines imported before the first fault.
     pub history_lines: u64,
 }
@@ -70,11 +72,12 @@ impl ChaosRoundOptions {
         };
         let mut command = format!(
             "cargo xtask chaos --seed {seed} {duration} --nodes {} --partitions {} --batches-per-second {} \
-             --live-seconds-max {} --history-lines {}",
+             --live-seconds-max {} --slowdown-max {} --history-lines {}",
             ring.nodes,
             ring.partitions,
             self.batches_per_second,
             self.live_after_max.as_secs(),
+            self.slowdown_max,
             self.history_lines,
         );
         if ring.sandbox == Sandbox::Loopback {
@@ -211,7 +214,7 @@ async fn run_fault(
 ) -> anyhow::Result<()> {
     let (duration_ms_min, duration_ms_max) = kind.duration_range_ms();
     let duration = Duration::from_millis(random.random_range(duration_ms_min..=duration_ms_max));
-    let mut fault = kind.create(random);
+    let mut fault = kind.create(random, options.slowdown_max);
     sleep(BETWEEN_FAULTS).await;
     let fault_started = Instant::now();
     let context = || format!("fault {}", kind.name());

@@ -1,6 +1,6 @@
 //! The commands of group 0, in the form in which its log stores them.
 
-use std::{fmt, sync::Arc};
+use std::{collections::BTreeSet, fmt, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_proto::{Feature, GroupId, NodeId, SiteId, UnixMillis};
@@ -357,6 +357,12 @@ pub enum MetadataCommand {
         other_user_ids: Vec<[u8; 16]>,
         until: UnixMillis,
     },
+    /// Like [`Self::RecordCleared`], for several erasures. Unknown ones are skipped.
+    RecordAllCleared {
+        erasures: BTreeSet<ErasureId>,
+        node: NodeId,
+        location: ErasureLocation,
+    },
 }
 
 impl MetadataCommand {
@@ -380,6 +386,7 @@ impl MetadataCommand {
                 | Self::BeginErasure { .. }
                 | Self::ActivateErasure { .. }
                 | Self::RecordCleared { .. }
+                | Self::RecordAllCleared { .. }
                 | Self::RecordErasedInPlace { .. }
                 | Self::ConfirmErasedInPlace { .. }
         )
@@ -423,6 +430,7 @@ impl MetadataCommand {
             | Self::PurgeDeletedSite { .. } => Feature::RestorableSites,
             Self::ResetTime { .. } => Feature::TimeReset,
             Self::ResolveSharedErasure { .. } => Feature::SharedDeviceErasure,
+            Self::RecordAllCleared { .. } => Feature::BatchedPurges,
             _ => return None,
         })
     }
@@ -457,6 +465,7 @@ impl MetadataCommand {
             | Self::RejectErasure { .. }
             | Self::ActivateErasure { .. }
             | Self::RecordCleared { .. }
+            | Self::RecordAllCleared { .. }
             | Self::ConfirmErasedInPlace { .. }
             | Self::ExpireVisits { .. }
             | Self::DeleteSiteRestorably { .. }
@@ -695,6 +704,16 @@ impl fmt::Display for MetadataCommand {
             Self::ActivateErasure { site, generation } => write!(
                 formatter,
                 "permanently switch site {site} to generation {generation}"
+            ),
+            Self::RecordAllCleared {
+                erasures,
+                node,
+                location,
+            } => write!(
+                formatter,
+                "node {node} has cleared its {} for {} erasures",
+                location.name(),
+                erasures.len()
             ),
             Self::RecordCleared {
                 erasure,

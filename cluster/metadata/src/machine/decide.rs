@@ -248,6 +248,11 @@ pub(crate) fn decide(
             node,
             location,
         } => rules.record_cleared(erasure, node, location),
+        MetadataCommand::RecordAllCleared {
+            erasures,
+            node,
+            location,
+        } => Ok(rules.record_all_cleared(&erasures, node, location)),
     }
 }
 

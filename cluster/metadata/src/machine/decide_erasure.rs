@@ -1,6 +1,9 @@
 //! The rules for erasures and for the deletion of sites.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use ringtail_proto::{Feature, NodeId, SiteId, UnixMillis};
 
@@ -257,6 +260,21 @@ impl CommandRules<'_> {
             erasure.finish(self.at);
         }
         Decision::erasure(erasure)
+    }
+
+    pub(crate) fn record_all_cleared(
+        &self,
+        erasures: &BTreeSet<ErasureId>,
+        node: NodeId,
+        location: ErasureLocation,
+    ) -> Decision {
+        let known = erasures
+            .iter()
+            .filter_map(|id| self.record_cleared(*id, node, location).ok());
+        Decision {
+            outcome: CommandOutcome::Done,
+            changes: known.flat_map(|decision| decision.changes).collect(),
+        }
     }
 
     /// Completes the erasures that were waiting only for the node that is leaving the ring.

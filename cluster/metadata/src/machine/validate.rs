@@ -16,7 +16,7 @@ use crate::{
     ring::{cluster::Limits, node::NodeAddresses},
     site::{
         GoalCondition, OptionsChange,
-        erasure::{ERASED_HOURS_MAX, ERASED_VISITORS_MAX, ErasureSubject},
+        erasure::{ERASED_HOURS_MAX, ERASED_VISITORS_MAX, ERASURES_MAX, ErasureSubject},
         generation_set::{REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX},
         zone,
     },
@@ -115,6 +115,9 @@ pub(crate) fn validate(command: &MetadataCommand) -> Result<(), MetadataError> {
             subject: ErasureSubject::Imports(sources),
             ..
         } => check_list_length("imports", sources.len(), IMPORTS_MAX),
+        MetadataCommand::RecordAllCleared { erasures, .. } => {
+            check_list_length("erasures", erasures.len(), ERASURES_MAX)
+        }
         MetadataCommand::RejectErasure { reason, .. } => check_text("reason", reason, REASON_BYTES_MAX),
         MetadataCommand::BeginErasure { redacted_rules, .. } => {
             check_rules_size(&redacted_rules.rules)?;

@@ -31,8 +31,8 @@ impl MetadataView {
     pub fn erasure(&self, id: ErasureId) -> Option<Arc<Erasure>> {
         let tables = self.tables();
         let erasures = tables.erasures.load();
-        let mut found = erasures.iter().filter(|erasure| erasure.id == id);
-        found.next().cloned()
+        let position = erasures.binary_search_by_key(&id, |erasure| erasure.id);
+        erasures.get(position.ok()?).cloned()
     }
 
     /// Inserts or replaces an erasure. Only one thread applies commands, so this read-modify-write cannot race.

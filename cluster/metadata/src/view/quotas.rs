@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
-use ringtail_proto::{Feature, Quota, SiteId, Tenant};
+use ringtail_proto::{Feature, Quota, QuotaLimit, SiteId, Tenant};
 use serde_json::{Map, Value};
 
 use super::{MetadataView, sharded::Sharded};
@@ -76,15 +76,15 @@ impl MetadataView {
         own.map_or_else(|| **quotas.defaults.load(), |own| own.effective)
     }
 
-    /// Returns the tenant that shares the limit with this name. A limit that is set for a site or team applies to it alone.
+    /// Returns the tenant that shares a limit. A limit that is set for a site or team applies to it alone.
     #[must_use]
-    pub fn tenant_of_limit(&self, member: Tenant, limit: &str) -> Tenant {
+    pub fn tenant_of_limit(&self, member: Tenant, limit: QuotaLimit) -> Tenant {
         let sets_limit = |level| {
             self.tables()
                 .quotas
                 .own
                 .get(&level)
-                .is_some_and(|own| own.overrides.contains_key(limit))
+                .is_some_and(|own| own.overrides.contains_key(limit.name()))
         };
         let wider = match member {
             Tenant::Site(site) if !sets_limit(QuotaLevel::Site(site)) => {
@@ -98,9 +98,9 @@ impl MetadataView {
         wider.map_or(member, |wider| self.tenant_of_limit(wider, limit))
     }
 
-    /// Returns the tenant that shares the limit with this name, and a quota that has the value of that limit.
+    /// Returns the tenant that shares a limit, and a quota that has the value of that limit.
     #[must_use]
-    pub fn share(&self, member: Tenant, limit: &str) -> (Tenant, Quota) {
+    pub fn share(&self, member: Tenant, limit: QuotaLimit) -> (Tenant, Quota) {
         let level = match member {
             Tenant::Site(site) => QuotaLevel::Site(site),
             Tenant::Team(team) => QuotaLevel::Team(team),
@@ -111,7 +111,7 @@ impl MetadataView {
 
     /// Returns the sites that count against a tenant's limit, including deleted ones that can be restored.
     #[must_use]
-    pub fn sites_sharing_limit(&self, tenant: Tenant, limit: &str) -> Vec<SiteId> {
+    pub fn sites_sharing_limit(&self, tenant: Tenant, limit: QuotaLimit) -> Vec<SiteId> {
         let mut sites = self.sites_of(tenant);
         sites.retain(|site| self.tenant_of_limit(Tenant::Site(*site), limit) == tenant);
         sites
@@ -120,7 +120,8 @@ impl MetadataView {
     /// Returns the share of the audit log against which an actor's changes count, and its size.
     pub(crate) fn audit_share(&self, actor: &str) -> (Option<SiteId>, u32) {
         let site = self.key_of_actor(actor).and_then(|key| key.site);
-        let share = match site.map(|site| self.tenant_of_limit(Tenant::Site(site), "audit_records"))
+        let share = match site
+            .map(|site| self.tenant_of_limit(Tenant::Site(site), QuotaLimit::AUDIT_RECORDS))
         {
             None => AuditRecord::share_of_user(actor),
             Some(Tenant::Team(id) | Tenant::User(id)) if self.has_feature(Feature::Tenants) => {

@@ -122,6 +122,12 @@ impl MetadataView {
             .collect()
     }
 
+    /// Returns the length of [`Self::former_usage`] without parsing the records.
+    #[must_use]
+    pub fn former_usage_len(&self, tenant: Tenant) -> usize {
+        ids_under(&self.tables().tenants.former_usage, tenant).len()
+    }
+
     /// Returns the sites that have a record of former usage.
     #[must_use]
     pub fn sites_with_former_usage(&self) -> BTreeSet<SiteId> {

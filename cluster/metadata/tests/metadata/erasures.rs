@@ -315,6 +315,34 @@ fn leave(replica: &mut Replica) {
 }
 
 #[test]
+fn one_command_clears_several_erasures_and_skips_unknown_and_unready_ones() {
+    let all_cleared = |location| MetadataCommand::RecordAllCleared {
+        erasures: [1, 2, 3, 9].map(ErasureId).into(),
+        node: NodeId(1),
+        location,
+    };
+    let refused = replica_at_level(16).run(all_cleared(ErasureLocation::Spool));
+    assert_eq!(refused.unwrap_err().kind(), ErrorKind::Conflict);
+
+    let mut replica = replica_at_level(17);
+    replica.run(erase(USER)).unwrap();
+    for (site, domain) in [(2, "b.example"), (3, "c.example")] {
+        replica.run(add_site(domain)).unwrap();
+        replica
+            .run(MetadataCommand::DeleteSite { site: SiteId(site) })
+            .unwrap();
+    }
+    for location in ErasureLocation::ALL {
+        assert_eq!(stage(&replica, 2), ErasureStage::Clearing);
+        replica.run(all_cleared(location)).unwrap();
+    }
+    assert!(erasure(&replica, 1).cleared.is_empty());
+    for id in [2, 3] {
+        assert!(matches!(stage(&replica, id), ErasureStage::Done(_)));
+    }
+}
+
+#[test]
 fn erasure_completes_when_the_last_pending_node_leaves() {
     let mut replica = replica();
     join(&mut replica);

@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use ringtail_metadata::{Alert, MetadataError, MetadataView, Notice, Notifier, Site, Stored};
-use ringtail_proto::{ErrorKind, SiteId, Tenant};
+use ringtail_proto::{ErrorKind, QuotaLimit, SiteId, Tenant};
 
 use crate::{
     Email, EmailLinks, Mailer, NotifyError, SigningKey, WebhookClient,
@@ -80,7 +80,7 @@ impl NotificationTransport {
 
     /// Counts an attempt and returns true, or returns false if the site has used up its attempts for this hour.
     pub fn try_count_attempt(&self, view: &MetadataView, site: SiteId, now: Timestamp) -> bool {
-        let (tenant, quota) = view.share(Tenant::Site(site), "notifications_per_hour");
+        let (tenant, quota) = view.share(Tenant::Site(site), QuotaLimit::NOTIFICATIONS_PER_HOUR);
         self.quota
             .try_acquire(tenant, quota.notifications_per_hour, now)
     }

@@ -16,7 +16,7 @@ use ringtail_metadata::{
     ClusterRecord as _, CommandOutcome, Domain, Erasure, ErasureId, ErasureLocation, ErasureStage,
     ErasureSubject, Metadata, MetadataCommand, MetadataError, Scope, Site,
 };
-use ringtail_proto::{ErrorKind, Feature, SiteId, Tenant, subject_hash};
+use ringtail_proto::{ErrorKind, Feature, QuotaLimit, SiteId, Tenant, subject_hash};
 
 use crate::{
     access::{AccessControl, ApiCaller},
@@ -100,7 +100,7 @@ impl ErasureService {
         let tenant = |site| {
             self.access
                 .metadata_view
-                .tenant_of_limit(Tenant::Site(site), "erasures")
+                .tenant_of_limit(Tenant::Site(site), QuotaLimit::ERASURES)
         };
         let stored = ResourceUse {
             own: others

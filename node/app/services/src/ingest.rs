@@ -18,7 +18,7 @@ use ringtail_gateway::{
 use ringtail_membership::SaltStore;
 use ringtail_metadata::{FEATURE_LEVEL, MetadataView, Scope, Site};
 use ringtail_proto::{
-    Event, EventFlags, Feature, Quota, SiteId, Tenant, UnixMillis, Vendor, Verdict,
+    Event, EventFlags, Feature, Quota, QuotaLimit, SiteId, Tenant, UnixMillis, Vendor, Verdict,
 };
 use ringtail_router::{Applied, Durability, RouteError, Router, Submission};
 
@@ -74,7 +74,7 @@ impl MetadataSites {
     fn rules_of(&self, site: Arc<Site>) -> Arc<SiteRules> {
         let feature_level = self.feature_level();
         let quota = self.metadata_view.quota(Some(site.id));
-        let tenants = ["events_per_second", "events_per_month"].map(|limit| {
+        let tenants = [QuotaLimit::EVENTS_PER_SECOND, QuotaLimit::EVENTS_PER_MONTH].map(|limit| {
             self.metadata_view
                 .tenant_of_limit(Tenant::Site(site.id), limit)
         });

@@ -3,17 +3,22 @@
 use std::{
     sync::{Arc, Mutex, OnceLock, TryLockError},
     thread::{scope, sleep},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use ringtail_analytics::SiteView;
 use ringtail_proto::{MemoryBudget, RowReader};
-use ringtail_runtime::{pause_for_urgent, run_in_background, run_urgent};
+use ringtail_runtime::{pause_for_urgent, processor_time, run_in_background, run_urgent};
 use ringtail_scan::{Filter, LinkSource, ScanCache, ScanError, ScanLimits, UserLinks};
 
 use crate::{
-    QueryError, ReplicaView, SiteInfo, cache::TableCache, cells::CellReader,
-    count_visits::VisitCounter, lane::ScanLane, result_cache::ResultCache,
+    QueryError, ReplicaView, SiteInfo,
+    cache::TableCache,
+    cells::CellReader,
+    count_visits::VisitCounter,
+    lane::{ScanLane, processors},
+    processor_shares::ProcessorShares,
+    result_cache::ResultCache,
 };
 
 /// Larger windows would leave threads idle in a scan of a million events.
@@ -53,7 +58,9 @@ pub struct ReportEngine {
     exports: Arc<MemoryBudget>,
     results: ResultCache,
     pub(crate) fast: ScanLane,
+    throttled: ScanLane,
     slow: ScanLane,
+    shares: ProcessorShares,
     /// Held by the query that runs again after it has exceeded the memory budget.
     retry_turn: Mutex<()>,
 }
@@ -91,7 +98,9 @@ impl ReportEngine {
             scans,
             results: ResultCache::new(cache_bytes_max as u64 / 8),
             fast: ScanLane::fast(),
+            throttled: ScanLane::throttled(),
             slow,
+            shares: ProcessorShares::new(processors()),
             retry_turn: Mutex::default(),
         }
     }
@@ -135,7 +144,11 @@ impl ReportEngine {
 
     /// Lowers the limit on the rows of a report before pagination.
     pub fn limit_rows(&mut self, rows_max: usize) {
-        for limits in [&mut self.fast.limits, &mut self.slow.limits] {
+        for limits in [
+            &mut self.fast.limits,
+            &mut self.throttled.limits,
+            &mut self.slow.limits,
+        ] {
             limits.rows_max = limits.rows_max.min(rows_max);
         }
     }
@@ -164,8 +177,8 @@ impl ReportEngine {
         patterns
             .grow(request.filters.iter().map(Filter::memory_bytes).sum())
             .map_err(|_| QueryError::MemoryInUse)?;
-        let attempt = |attempt| self.attempt(request, attempt, &work);
-        match (!request.is_large).then(|| run_urgent(|| attempt(Attempt::Fast))) {
+        let attempt = |attempt| self.attempt(request, attempt, false, &work);
+        match (!request.is_large).then(|| self.run_small(request, &work)) {
             None | Some(Err(QueryError::TooManyEvents | QueryError::TooManyRows(_))) => {}
             Some(result) => return result,
         }
@@ -192,16 +205,39 @@ impl ReportEngine {
         Err(QueryError::MemoryInUse)
     }
 
+    /// Makes the first attempt, at low priority if the tenant has exceeded its share of the CPU time.
+    fn run_small<T: Send>(
+        &self,
+        request: &LaneRequest<'_>,
+        work: impl Fn(&VisitCounter<'_>) -> T + Sync,
+    ) -> T {
+        let tenant = request.site.tenant;
+        let has_priority = self.shares.has_priority(tenant, Instant::now());
+        let attempt = || {
+            let (started, before) = (Instant::now(), processor_time());
+            let result = self.attempt(request, Attempt::Fast, has_priority, &work);
+            let used = processor_time().saturating_sub(before);
+            self.shares.charge(tenant, used, started..Instant::now());
+            result
+        };
+        if has_priority {
+            run_urgent(attempt)
+        } else {
+            run_in_background(attempt)
+        }
+    }
+
     fn attempt<T>(
         &self,
         request: &LaneRequest<'_>,
         attempt: Attempt,
+        has_priority: bool,
         work: impl Fn(&VisitCounter<'_>) -> T,
     ) -> T {
-        let lane = if attempt == Attempt::Fast {
-            &self.fast
-        } else {
-            &self.slow
+        let lane = match attempt {
+            Attempt::Fast if has_priority => &self.fast,
+            Attempt::Fast => &self.throttled,
+            Attempt::Slow | Attempt::Last => &self.slow,
         };
         // One thread holds fewer windows and rows.
         let threads = if attempt == Attempt::Last {
@@ -232,7 +268,7 @@ impl ReportEngine {
             attempt,
             is_cancelled: request.is_cancelled,
             poll: &|| {
-                if attempt != Attempt::Fast {
+                if !has_priority {
                     pause_for_urgent();
                 }
                 (request.is_cancelled)()
@@ -252,7 +288,7 @@ impl ReportEngine {
 /// The attempts to run a query, in order.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Attempt {
-    /// In the fast lane.
+    /// Within the limits of the fast lane.
     Fast,
     /// In the slow lane.
     Slow,

@@ -93,6 +93,15 @@ impl ScanLane {
         })
     }
 
+    /// Creates the lane for the small scans of tenants that have exceeded their share of the CPU time. A tenant gets only half of the
+    /// processors, because even a low-priority thread delays a thread that wakes up.
+    pub(crate) fn throttled() -> Self {
+        Self {
+            tenant_scans_max: processors().div_ceil(2),
+            ..Self::fast()
+        }
+    }
+
     /// Creates the lane for all larger scans.
     pub(crate) fn slow() -> Self {
         Self::new(LaneLimits {
@@ -222,7 +231,7 @@ impl Drop for ScanPermit {
     }
 }
 
-fn processors() -> usize {
+pub(crate) fn processors() -> usize {
     available_parallelism().map_or(1, usize::from)
 }
 

@@ -35,6 +35,7 @@ mod order_attributes;
 mod paired_buckets;
 mod period;
 mod plan;
+mod processor_shares;
 mod re2;
 mod realtime;
 mod replica_position;

@@ -91,6 +91,6 @@ pub use ringtail_access_log::LogPattern;
 pub use salts::{ImportKey, Salts, SaltsError};
 pub use settings::GatewaySettings;
 pub use sink::{EventSink, SinkError, SinkSubmission};
-pub use site_rules::{SiteRules, SiteRulesInput};
+pub use site_rules::{SiteRules, SiteRulesInput, without_www};
 pub use sites::{HostProof, KeyGrant, SiteLookup, SourceMatch};
 pub use steps::visitor::{hash_client_id, order_client_id};

@@ -222,7 +222,8 @@ pub(crate) fn is_within(host: &str, domain: &str) -> bool {
 }
 
 /// Strips a leading `www.`, unless that would leave only a top-level domain, as in `www.com`.
-pub(crate) fn without_www(host: &str) -> &str {
+#[must_use]
+pub fn without_www(host: &str) -> &str {
     let bare = host.strip_prefix("www.");
     bare.filter(|bare| bare.contains('.')).unwrap_or(host)
 }

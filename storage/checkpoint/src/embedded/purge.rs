@@ -6,7 +6,9 @@
 
 use std::{thread, time::Duration};
 
-use fjall::{Keyspace, KeyspaceCreateOptions, PersistMode};
+use fjall::{
+    CompressionType, Keyspace, KeyspaceCreateOptions, PersistMode, config::CompressionPolicy,
+};
 use ringtail_proto::GroupId;
 
 use super::{
@@ -24,9 +26,9 @@ const FILLER: &str = "filler";
 const FILLER_VALUE_BYTES: usize = 1 << 20;
 /// Enough filler values to make the engine rotate its journal.
 const FILLER_VALUES: u32 = 65;
-/// The number of filler values between flushes. The engine stalls writes while more than a few memtables are queued.
-const FILLER_VALUES_PER_FLUSH: u32 = 8;
-/// Each filler value is written to the journal and to a table.
+/// The number of filler values between flushes. A flush blocks all writes until the journal is synced.
+const FILLER_VALUES_PER_FLUSH: u32 = 4;
+/// The space for the filler, and as much again for the journal that follows it.
 const FILLER_BYTES: u64 = 2 * FILLER_VALUES as u64 * FILLER_VALUE_BYTES as u64;
 
 impl SharedStoreState {
@@ -57,7 +59,11 @@ impl SharedStoreState {
         written: u64,
     ) -> Result<bool, StoreError> {
         let keyspaces = engine.all_keyspaces();
-        let options = || KeyspaceCreateOptions::default().max_memtable_size(8 << 20);
+        let options = || {
+            KeyspaceCreateOptions::default()
+                .max_memtable_size(8 << 20)
+                .data_block_compression_policy(CompressionPolicy::all(CompressionType::Lz4))
+        };
         let filler = engine.database.keyspace(FILLER, options);
         let filler = filler.map_err(|error| self.fail(error))?;
         let zeros = vec![0; FILLER_VALUE_BYTES];

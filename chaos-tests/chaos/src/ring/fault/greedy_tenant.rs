@@ -2,7 +2,13 @@
 
 mod client;
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use anyhow::{Context, ensure};
 use async_trait::async_trait;
@@ -10,7 +16,7 @@ use reqwest::{Client, Method};
 use serde_json::json;
 use tokio::{
     task::JoinSet,
-    time::{Instant, sleep},
+    time::{Instant, sleep, sleep_until, timeout},
 };
 
 use self::client::{Demand, SiteClient, add_account};
@@ -20,26 +26,39 @@ const SITES: usize = 1_000;
 /// The number of concurrent requests of each kind, and the pause after each request.
 const SENDERS: usize = 2;
 const PAUSE: Duration = Duration::from_millis(500);
-/// The number of the neighbour's reports before and during the fault, and the pause after each.
-const SAMPLES: usize = 1_000;
-const SAMPLE_PAUSE: Duration = Duration::from_millis(10);
-const SLOWDOWN_MAX: u32 = 2;
+/// The number of further senders that ask for reports of the account's busy site without a pause.
+const REPORT_SENDERS: usize = 16;
+/// The events of one day on the neighbour's site and on the account's busy site.
+const DAY_EVENTS: usize = 100_000;
+/// The number of the neighbour's reports before and during the fault, and the interval between them. They span more than a minute,
+/// so every job with that interval runs during the measurement.
+const SAMPLES: usize = 700;
+/// The number of further reports in the minute before the account's erasures begin.
+const EARLY_SAMPLES: usize = 400;
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
+/// The time within which the account's first erasure must be carried out. It starts a minute after its request.
+const ERASURE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Fills its shares of streams, connections and sign-in links, and repeats every kind of request across its sites. Meanwhile
 /// another team must succeed with each kind on the same node, its reports must stay fast, and the node must keep its memory limit.
 #[derive(Default)]
 pub(super) struct GreedyTenant {
     number: u8,
+    slowdown_max: u32,
+    busy_site: Option<SiteClient>,
     neighbour: Option<SiteClient>,
     usual_p99: Duration,
+    /// The number of answered reports of the busy site.
+    busy_reports: Arc<AtomicUsize>,
     held: Vec<Box<dyn Send + Sync>>,
     senders: JoinSet<()>,
 }
 
 impl GreedyTenant {
-    pub(super) fn new(number: u8) -> Self {
+    pub(super) fn new(number: u8, slowdown_max: u32) -> Self {
         Self {
             number,
+            slowdown_max,
             ..Self::default()
         }
     }
@@ -81,12 +100,11 @@ impl RingFault for GreedyTenant {
             .await?
             .pop()
             .context("the account has a site")?;
-        neighbour.send(Demand::Events).await?;
-        self.usual_p99 = report_p99(&neighbour).await?;
+        neighbour.fill_day(DAY_EVENTS).await?;
+        self.usual_p99 = report_p99(&neighbour, SAMPLES).await?;
         self.neighbour = Some(neighbour);
         let sites: Arc<[SiteClient]> = add_account(ring, slot, SITES).await?.into();
         // With a monthly limit, the node regularly counts the events of all the account's sites.
-
         ring.admin_request_to(
             node,
             Method::PATCH,
@@ -97,6 +115,10 @@ impl RingFault for GreedyTenant {
         for site in sites.iter() {
             site.send(Demand::Events).await?;
         }
+        let busy_site = sites.first().context("the account has a site")?;
+        busy_site.fill_day(DAY_EVENTS).await?;
+        busy_site.send(Demand::Erasure).await?;
+        self.busy_site = Some(busy_site.clone());
         for demand in [
             Demand::Subscription,
             Demand::Realtime,
@@ -119,17 +141,35 @@ impl RingFault for GreedyTenant {
                 }
             });
         }
+        for site in vec![busy_site.clone(); REPORT_SENDERS] {
+            let answered = Arc::clone(&self.busy_reports);
+            self.senders.spawn(async move {
+                loop {
+                    match site.send(Demand::Report).await {
+                        Ok(_) => _ = answered.fetch_add(1, Relaxed),
+                        Err(_) => sleep(PAUSE).await,
+                    }
+                }
+            });
+        }
         Ok(())
     }
 
     #[allow(clippy::print_stderr)]
     async fn hold(&mut self, ring: &mut TestRing, duration: Duration) -> anyhow::Result<()> {
-        let neighbour = self
-            .neighbour
-            .as_ref()
-            .context("the fault is not injected")?;
+        let sites = self.neighbour.as_ref().zip(self.busy_site.as_ref());
+        let (neighbour, busy_site) = sites.context("the fault is not injected")?;
         sleep(duration).await;
-        let (usual, p99) = (self.usual_p99, report_p99(neighbour).await?);
+        let early_p99 = report_p99(neighbour, EARLY_SAMPLES).await?;
+        wait_for_erasure(busy_site, &["clearing", "done"]).await?;
+        self.busy_reports.store(0, Relaxed);
+        let (usual, p99) = (self.usual_p99, report_p99(neighbour, SAMPLES).await?);
+        let busy_reports = self.busy_reports.load(Relaxed);
+        ensure!(
+            busy_reports >= REPORT_SENDERS,
+            "the greedy account got only {busy_reports} reports"
+        );
+        wait_for_erasure(busy_site, &["done"]).await?;
         for demand in Demand::ALL {
             neighbour
                 .send(demand)
@@ -138,9 +178,13 @@ impl RingFault for GreedyTenant {
         }
         let (peak, limit) = memory_mib(ring, pick(&ring.slots(), self.number)?).await?;
         let figures = format!(
-            "the neighbour's p99 went from {usual:.1?} to {p99:.1?}, and the node used {peak:.0} of {limit:.0} MiB"
+            "the neighbour's p99 went from {usual:.1?} to {early_p99:.1?}, and to {p99:.1?} during erasures, beside {busy_reports} reports of the busy site; \
+             the node used {peak:.0} of {limit:.0} MiB"
         );
-        ensure!(p99 <= usual * SLOWDOWN_MAX && peak <= limit, "{figures}");
+        ensure!(
+            p99.max(early_p99) <= usual * self.slowdown_max && peak <= limit,
+            "{figures}"
+        );
         eprintln!("{figures}");
         Ok(())
     }
@@ -152,15 +196,22 @@ impl RingFault for GreedyTenant {
     }
 }
 
-async fn report_p99(site: &SiteClient) -> anyhow::Result<Duration> {
+async fn wait_for_erasure(site: &SiteClient, states: &[&str]) -> anyhow::Result<()> {
+    let reached = timeout(ERASURE_TIMEOUT, site.wait_for_erasure(states)).await;
+    reached.with_context(|| {
+        format!("no erasure of the greedy account is in one of the states {states:?}")
+    })?
+}
+
+async fn report_p99(site: &SiteClient, samples: usize) -> anyhow::Result<Duration> {
     let mut durations = Vec::new();
-    for _ in 0..SAMPLES {
+    for _ in 0..samples {
         let started = Instant::now();
         site.send(Demand::Report).await?;
         durations.push(started.elapsed());
-        sleep(SAMPLE_PAUSE).await;
+        sleep_until(started + SAMPLE_INTERVAL).await;
     }
-    Ok(*durations.select_nth_unstable(SAMPLES * 99 / 100).1)
+    Ok(*durations.select_nth_unstable(samples * 99 / 100).1)
 }
 
 /// Returns the peak resident memory of a node, and its limit.

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::{Browser, Reply, SITES, TestNode, column, operator, send_events};
 use crate::{
     analyses::example,
-    support::{wait_for, with_fields},
+    support::{ring::wait_for_latest_features, wait_for, wait_long_for, with_fields},
 };
 
 const SITE: &str = "/api/v1/sites/shop.test";
@@ -269,4 +269,34 @@ async fn a_link_from_before_the_upgrade_keeps_working_with_a_warning_until_it_is
         .ok();
     assert_eq!(numbers(&guest, pages).await, json!([[12]]));
     assert!(admin.get(SITE).await.ok()["has_unlimited_guests"].is_null());
+}
+
+#[tokio::test]
+async fn a_guest_reads_expired_days_without_their_sales() {
+    let node = TestNode::in_process();
+    wait_for_latest_features(&node).await;
+    let admin = operator(&node);
+    admin.post(SITES, json!({"domain": "shop.test"})).await.ok();
+    let time = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(20 * 24);
+    let events = (0..6).flat_map(|visitor| {
+        let view = json!({"visitor": format!("v{visitor}"), "time": time, "url": "https://shop.test/?utm_source=ad"});
+        let order = json!({"name": "purchase", "order_id": format!("v{visitor}"), "revenue": {"amount": 10, "currency": "EUR"}});
+        [view.clone(), with_fields(view, order)]
+    });
+    send_events(&node, "shop.test", events).await;
+    let guest = admin.add_link(&node, json!({"name": "All"})).await;
+    let by_source = json!({"date_range": "30d", "dimensions": ["visit:source"], "metrics": ["visitors", "total_revenue"]});
+    // The number of buyers is unknown for expired days, so their revenue is hidden.
+    for (days, shows_revenue) in [(0, true), (10, false)] {
+        admin.patch(SITE, json!({"archive_days": days})).await.ok();
+        wait_long_for(async || {
+            let rows = numbers(&guest, by_source.clone()).await;
+            anyhow::ensure!(
+                rows[0][0] == 6 && rows[0][1].is_null() != shows_revenue,
+                "{rows}"
+            );
+            Ok(())
+        })
+        .await;
+    }
 }

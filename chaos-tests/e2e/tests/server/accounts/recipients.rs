@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{
     Browser, INSPECT_LINK, USE_LINK,
     links::{next_mail, start_with_mail},
-    new_user, token_in,
+    new_user, operator, token_in,
 };
 
 const REPORTS: &str = "/api/v1/sites/shop.test/reports";
@@ -66,4 +66,29 @@ async fn a_stranger_is_asked_once_and_gets_reports_only_after_confirming() {
             .ok()["unconfirmed"],
         report["mail"]
     );
+}
+
+#[tokio::test]
+async fn a_disabled_account_is_not_asked_for_consent() {
+    let (node, mut smtp) = start_with_mail("open");
+    let owner = new_user(&node, "jo@shop.test").await;
+    owner.add_site("shop.test").await;
+    let disabled = new_user(&node, "kim@mail.test").await.user_id().await;
+    operator(&node)
+        .patch(
+            &format!("/api/v1/users/{disabled}"),
+            json!({"disabled": true}),
+        )
+        .await
+        .ok();
+    for (name, address) in [("First", "kim@mail.test"), ("Second", "sam@mail.test")] {
+        owner
+            .post(
+                REPORTS,
+                json!({"name": name, "every": "week", "mail": [address]}),
+            )
+            .await
+            .ok();
+    }
+    next_mail(&mut smtp, "sam@mail.test").await;
 }

@@ -6,6 +6,7 @@ use ringtail_accounts::{DomainProof, MemberTarget, ProvedDomain};
 use ringtail_api_model::{
     DomainClaimDocument, ErrorCode, MemberRole, NewSite, SignUpMode, SiteDocument,
 };
+use ringtail_gateway::without_www;
 use ringtail_metadata::{Actor, Domain, MetadataCommand, MetadataError, Site, VendorSource, zone};
 use ringtail_proto::{ErrorKind, Feature, SiteId};
 use tokio::task::spawn_blocking;
@@ -72,6 +73,7 @@ impl AccountService {
             Some((_, team)) => team,
             None => self.team_for_site(caller, new.team, None).await?,
         };
+        // A site with `www.` also answers to the name without it, so one proof covers both.
         self.store_proof(without_www(&domain), team, &actor).await?;
         let mut emptied = Vec::new();
         // The former owner can take the domain back between the writes, through a node that has not seen the proof yet.
@@ -253,14 +255,6 @@ impl AccountService {
             domain,
         ))
     }
-}
-
-/// A site with `www.` also answers to the name without it, so one proof covers both.
-fn without_www(domain: &str) -> &str {
-    domain
-        .strip_prefix("www.")
-        .filter(|rest| rest.contains('.'))
-        .unwrap_or(domain)
 }
 
 fn is_editor(caller: &ApiCaller, team: u64) -> bool {

@@ -58,9 +58,11 @@ impl AccountService {
 
     async fn ask_for_consent(&self, site: &Site, address: &str) -> Result<(), ApiError> {
         let (view, email) = (&self.admin.metadata_view, parse_email(address)?);
+        let user = self.directory().user_by_email(&email);
+        let is_disabled = user.is_some_and(|user| user.record.is_disabled);
         let Some(team) = self
             .team_needing_consent(site.id)
-            .filter(|team| self.recipient(*team, &email).is_none())
+            .filter(|team| !is_disabled && self.recipient(*team, &email).is_none())
         else {
             return Ok(());
         };

@@ -5,7 +5,7 @@ use ringtail_api_model::{
     ErrorCode, Holding, HoldingKind, MemberRole, NewSite, SiteDocument, SiteTransfer,
 };
 use ringtail_metadata::{Actor, Domain, MetadataError, zone};
-use ringtail_proto::{SiteId, Tenant};
+use ringtail_proto::{QuotaLimit, SiteId, Tenant};
 
 use super::{
     AccountService, conflict,
@@ -173,19 +173,19 @@ impl AccountService {
     ) -> Result<(), ApiError> {
         self.check_not_suspended(team)?;
         let view = &self.admin.metadata_view;
-        let (tenant, quota) = view.share(Tenant::Team(team), "sites");
+        let (tenant, quota) = view.share(Tenant::Team(team), QuotaLimit::SITES);
         let max = match quota.sites {
             Some(0) => return Ok(()),
             Some(max) => max as usize,
             None => self.options.sites_per_team_max,
         };
-        let sites = view.sites_sharing_limit(tenant, "sites");
+        let sites = view.sites_sharing_limit(tenant, QuotaLimit::SITES);
         let message = if sites.iter().filter(|site| Some(**site) != moved).count() >= max {
             format!(
                 "this {} can have at most {max} sites, including deleted ones that can be restored",
                 tenant.noun()
             )
-        } else if view.former_usage(tenant).len() >= max.saturating_mul(FORMER_SITES_PER_SITE_MAX) {
+        } else if view.former_usage_len(tenant) >= max.saturating_mul(FORMER_SITES_PER_SITE_MAX) {
             "too many sites were deleted or transferred within a year; contact the operator of this service".to_owned()
         } else {
             return Ok(());

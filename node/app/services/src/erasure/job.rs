@@ -10,6 +10,7 @@ mod in_place;
 mod order_copies;
 mod other_ids;
 mod purge;
+mod purge_schedule;
 mod shared_devices;
 
 use std::{
@@ -33,6 +34,7 @@ use ringtail_router::{RouteError, Router};
 use ringtail_runtime::Clock;
 use tokio::{sync::Semaphore, task::JoinSet};
 
+use self::purge_schedule::PurgeSchedule;
 use crate::{archive::ArchiveService, mirror::MirrorService, reprocess::ReprocessService};
 
 pub(crate) use coordinator::redacted_rules;
@@ -78,19 +80,7 @@ pub(crate) struct Residue {
     first_seen: Mutex<BTreeMap<ErasureId, Duration>>,
     /// The number of consecutive failed attempts to erase people from a site in place.
     failures: Mutex<BTreeMap<SiteId, u32>>,
-    throttle: Mutex<Option<PurgeThrottle>>,
-}
-
-/// The purge progress of the ring, used to slow down rounds that achieve nothing.
-struct PurgeThrottle {
-    /// The newest erasure.
-    newest: Option<ErasureId>,
-    /// The number of locations purged, summed over all nodes.
-    purged: usize,
-    /// When the progress last changed.
-    since: Duration,
-    /// When this node last ran a round.
-    last: Duration,
+    schedule: Mutex<PurgeSchedule>,
 }
 
 impl Residue {
@@ -100,29 +90,6 @@ impl Residue {
         self.checkpointed.lock().retain(|id, _| is_kept(id));
         self.segments.lock().retain(|id, _| is_kept(id));
         self.closed_early.lock().retain(is_kept);
-    }
-
-    /// Returns `true` if a purge round should run. Rounds are expensive and a node or store may be down for days, so
-    /// they back off while there is no progress.
-    fn is_round_due(&self, erasures: &[Arc<Erasure>], now: Duration) -> bool {
-        let purged = erasures.iter().flat_map(|erasure| erasure.cleared.values());
-        let purged = purged.map(BTreeMap::len).sum();
-        let mut throttle = self.throttle.lock();
-        let newest = erasures.last().map(|erasure| erasure.id);
-        let is_same =
-            |throttle: &PurgeThrottle| throttle.purged == purged && throttle.newest == newest;
-        let known = throttle.take().filter(is_same);
-        let (since, last) = known.map_or((now, None), |throttle| {
-            (throttle.since, Some(throttle.last))
-        });
-        let is_due = last.is_none_or(|last| now - last >= (now - since) / 4);
-        *throttle = Some(PurgeThrottle {
-            newest,
-            purged,
-            since,
-            last: last.filter(|_| !is_due).unwrap_or(now),
-        });
-        is_due
     }
 }
 

@@ -9,11 +9,11 @@ use std::{
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use ringtail_api_model::{MemberRole, TeamUsage};
 use ringtail_gateway::{Gateway, MonthlyAllowance};
-use ringtail_proto::{Tenant, UnixMillis};
+use ringtail_proto::{QuotaLimit, Tenant, UnixMillis};
 
 use super::{
     QuotaService,
-    usage::{MONTHLY_LIMIT, month_name, zone},
+    usage::{month_name, zone},
 };
 use crate::{access::ApiCaller, error::ApiError};
 
@@ -27,9 +27,10 @@ impl QuotaService {
     pub async fn team_usage(&self, caller: &ApiCaller, team: u64) -> Result<TeamUsage, ApiError> {
         let view = &self.access.metadata_view;
         self.access.team(caller, MemberRole::Viewer, team)?;
-        let (tenant, quota) = view.share(Tenant::Team(team), MONTHLY_LIMIT);
-        let shares_limit =
-            |team: &u64| view.tenant_of_limit(Tenant::Team(*team), MONTHLY_LIMIT) == tenant;
+        let (tenant, quota) = view.share(Tenant::Team(team), QuotaLimit::EVENTS_PER_MONTH);
+        let shares_limit = |team: &u64| {
+            view.tenant_of_limit(Tenant::Team(*team), QuotaLimit::EVENTS_PER_MONTH) == tenant
+        };
         let _permit = self
             .reports
             .admit(caller, view.sites_of(Tenant::Team(team)).pop())
@@ -104,7 +105,7 @@ impl QuotaService {
         let view = &self.access.metadata_view;
         let (mut events, mut end_ms) = (self.events_of_former_sites(tenant), i64::MAX);
         let mut failure = None;
-        for site in view.sites_sharing_limit(tenant, MONTHLY_LIMIT) {
+        for site in view.sites_sharing_limit(tenant, QuotaLimit::EVENTS_PER_MONTH) {
             let Some(site) = view.site(site).filter(|site| !view.is_deleted(site.id)) else {
                 continue;
             };
@@ -134,7 +135,7 @@ impl QuotaService {
             .teams_of(tenant)
             .into_iter()
             .map(Tenant::Team)
-            .filter(|team| view.tenant_of_limit(*team, MONTHLY_LIMIT) == tenant);
+            .filter(|team| view.tenant_of_limit(*team, QuotaLimit::EVENTS_PER_MONTH) == tenant);
         let records = teams
             .chain([tenant])
             .flat_map(|tenant| view.former_usage(tenant));

@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use ringtail_gateway::{Rate, RateBucket};
 use ringtail_metadata::{ERASURES_MAX, MetadataView};
-use ringtail_proto::{ErrorKind, Quota, SiteId, Tenant, UnixMillis};
+use ringtail_proto::{ErrorKind, Quota, QuotaLimit, SiteId, Tenant, UnixMillis};
 use tokio::sync::Notify;
 
 use crate::{
@@ -53,8 +53,7 @@ struct ResourceLimits {
     total: usize,
     /// The share of a key for all sites, or 0 for no limit.
     per_key: u32,
-    /// The name of the limit in the quota.
-    setting: &'static str,
+    setting: QuotaLimit,
     per_tenant: fn(&Quota) -> u32,
     rejection: ErrorKind,
 }
@@ -65,19 +64,19 @@ impl SharedResource {
         use ErrorKind::{Overloaded, RateLimited};
         let limits = |name, total, per_key, setting, per_tenant, rejection| ResourceLimits { name, total, per_key, setting, per_tenant, rejection };
         match self {
-            Self::Subscriptions => limits("subscriptions and exports", 32, 8, "subscriptions", |it| it.subscriptions, Overloaded),
-            Self::RealtimeStreams => limits("open streams", 2_000, 0, "realtime_streams", |it| it.realtime_streams, Overloaded),
-            Self::SqlConnections => limits("connections", 512, 64, "sql_connections", |it| it.sql_connections, Overloaded),
-            Self::SqlStatements => limits("running statements", 32, 8, "sql_statements", |it| it.sql_statements, Overloaded),
-            Self::QueuedSqlStatements => limits("running or queued statements", 4_096, 128, "sql_statements", |it| it.sql_statements.saturating_mul(16), Overloaded),
-            Self::ImportChunks => limits("import chunks", 8, 0, "import_chunks", |it| it.import_chunks, Overloaded),
-            Self::QueuedImportChunks => limits("queued import chunks", 64, 0, "import_chunks", |it| it.import_chunks.saturating_mul(4), Overloaded),
-            Self::TotalsImports => limits("imports of totals", 2, 0, "import_chunks", |_| 1, Overloaded),
-            Self::SignInLinks => limits("unused sign-in links", 1_000, 0, "sign_in_links", |it| it.sign_in_links, RateLimited),
-            Self::Erasures => limits("unfinished erasures", ERASURES_MAX, 0, "erasures", |it| it.erasures, RateLimited),
-            Self::Reports => limits("running reports", usize::MAX, 0, "reports", |it| it.reports, RateLimited),
-            Self::QueuedReports => limits("running or queued reports", usize::MAX, 0, "reports", |it| it.reports.saturating_mul(8), RateLimited),
-            Self::LinkPasswords => limits("new passwords", usize::MAX, 0, "changes_per_minute", |_| 1, RateLimited),
+            Self::Subscriptions => limits("subscriptions and exports", 32, 8, QuotaLimit::SUBSCRIPTIONS, |it| it.subscriptions, Overloaded),
+            Self::RealtimeStreams => limits("open streams", 2_000, 0, QuotaLimit::REALTIME_STREAMS, |it| it.realtime_streams, Overloaded),
+            Self::SqlConnections => limits("connections", 512, 64, QuotaLimit::SQL_CONNECTIONS, |it| it.sql_connections, Overloaded),
+            Self::SqlStatements => limits("running statements", 32, 8, QuotaLimit::SQL_STATEMENTS, |it| it.sql_statements, Overloaded),
+            Self::QueuedSqlStatements => limits("running or queued statements", 4_096, 128, QuotaLimit::SQL_STATEMENTS, |it| it.sql_statements.saturating_mul(16), Overloaded),
+            Self::ImportChunks => limits("import chunks", 8, 0, QuotaLimit::IMPORT_CHUNKS, |it| it.import_chunks, Overloaded),
+            Self::QueuedImportChunks => limits("queued import chunks", 64, 0, QuotaLimit::IMPORT_CHUNKS, |it| it.import_chunks.saturating_mul(4), Overloaded),
+            Self::TotalsImports => limits("imports of totals", 2, 0, QuotaLimit::IMPORT_CHUNKS, |_| 1, Overloaded),
+            Self::SignInLinks => limits("unused sign-in links", 1_000, 0, QuotaLimit::SIGN_IN_LINKS, |it| it.sign_in_links, RateLimited),
+            Self::Erasures => limits("unfinished erasures", ERASURES_MAX, 0, QuotaLimit::ERASURES, |it| it.erasures, RateLimited),
+            Self::Reports => limits("running reports", usize::MAX, 0, QuotaLimit::REPORTS, |it| it.reports, RateLimited),
+            Self::QueuedReports => limits("running or queued reports", usize::MAX, 0, QuotaLimit::REPORTS, |it| it.reports.saturating_mul(8), RateLimited),
+            Self::LinkPasswords => limits("new passwords", usize::MAX, 0, QuotaLimit::CHANGES_PER_MINUTE, |_| 1, RateLimited),
         }
     }
 }
@@ -165,7 +164,7 @@ impl Shares {
         }
         let (tenant, quota) = self
             .metadata_view
-            .share(self.payer(caller, site), "changes_per_minute");
+            .share(self.payer(caller, site), QuotaLimit::CHANGES_PER_MINUTE);
         let events = quota.changes_per_minute;
         let rate = Rate {
             period_ms: 60_000,

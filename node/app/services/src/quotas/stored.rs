@@ -1,7 +1,7 @@
 //! The limits on what a team stores in the metadata, which every node holds in memory.
 
 use ringtail_api_model::ErrorCode;
-use ringtail_proto::{ErrorKind, SiteId, Tenant};
+use ringtail_proto::{ErrorKind, QuotaLimit, SiteId, Tenant};
 
 use crate::{
     access::{AccessControl, ApiCaller},
@@ -15,7 +15,10 @@ impl AccessControl {
         self.check_sum(
             caller,
             site,
-            ("record_bytes", view.quota(Some(site)).record_bytes),
+            (
+                QuotaLimit::RECORD_BYTES,
+                view.quota(Some(site)).record_bytes,
+            ),
             |site| view.records(site).bytes(),
         )
     }
@@ -36,7 +39,7 @@ impl AccessControl {
         self.check_sum(
             caller,
             site,
-            ("keys", view.quota(Some(site)).keys.into()),
+            (QuotaLimit::KEYS, view.quota(Some(site)).keys.into()),
             valid_keys,
         )
     }
@@ -45,7 +48,7 @@ impl AccessControl {
         &self,
         caller: &ApiCaller,
         site: SiteId,
-        (limit, max): (&str, u64),
+        (limit, max): (QuotaLimit, u64),
         of_site: impl Fn(SiteId) -> usize,
     ) -> Result<(), ApiError> {
         let view = &self.metadata_view;
@@ -62,8 +65,9 @@ impl AccessControl {
             return Ok(());
         }
         let message = format!(
-            "the {} has reached its quota `{limit}` of {max}; remove some first",
-            tenant.noun()
+            "the {} has reached its quota `{}` of {max}; remove some first",
+            tenant.noun(),
+            limit.name()
         );
         Err(ApiError::new(ErrorKind::Conflict, message).with_code(ErrorCode::LimitReached))
     }

@@ -10,7 +10,7 @@ use ringtail_api_model::{
     UsageParameters,
 };
 use ringtail_metadata::{Actor, ClusterRecord as _, EventCounts, FormerUsage, Scope, Site};
-use ringtail_proto::{Feature, SiteId, Tenant, UnixMillis};
+use ringtail_proto::{Feature, QuotaLimit, SiteId, Tenant, UnixMillis};
 
 use super::QuotaService;
 use crate::{access::ApiCaller, admin::page_size, error::ApiError};
@@ -20,7 +20,6 @@ const SITES_MAX: usize = 1_000;
 const CONCURRENT_REPORTS: usize = 4;
 /// The number of finished months for which the usage of a deleted or transferred site is kept.
 const KEPT_MONTHS: i32 = 12;
-pub(super) const MONTHLY_LIMIT: &str = "events_per_month";
 
 impl QuotaService {
     /// Returns the usage of one page of the caller's current and former sites.
@@ -143,7 +142,7 @@ impl QuotaService {
             return Ok(());
         };
         let current = self.current_month(&site.timezone);
-        let tenant = view.tenant_of_limit(Tenant::Site(site.id), MONTHLY_LIMIT);
+        let tenant = view.tenant_of_limit(Tenant::Site(site.id), QuotaLimit::EVENTS_PER_MONTH);
         let usage = FormerUsage {
             site: site.id,
             domain: site.domain.to_string(),

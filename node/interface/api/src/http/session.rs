@@ -204,7 +204,7 @@ fn is_same_origin(request: &HttpRequest) -> bool {
 }
 
 /// Returns `true` if the browser uses HTTPS. Without an `Origin`, a request for the host of `public_url` is assumed to
-/// use the scheme of that URL.
+/// use the scheme of that URL. So is a step of a single sign-on, which works only at that URL, even if a proxy has replaced the host.
 pub(super) fn is_encrypted(request: &HttpRequest) -> bool {
     if request_url(request).starts_with("https:") {
         return true;
@@ -212,7 +212,10 @@ pub(super) fn is_encrypted(request: &HttpRequest) -> bool {
     let public =
         public_url(request).and_then(|url| url.strip_prefix("https://")?.split('/').next());
     header_text(request, "origin").is_none()
-        && public.is_some_and(|host| host.eq_ignore_ascii_case(request.connection_info().host()))
+        && public.is_some_and(|host| {
+            request.path().starts_with("/api/v1/sso")
+                || host.eq_ignore_ascii_case(request.connection_info().host())
+        })
 }
 
 fn public_url(request: &HttpRequest) -> Option<&str> {

@@ -10,6 +10,7 @@ use reqwest::{
 };
 use ringtail_harness::client::USER_AGENT;
 use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
 use tokio_postgres::{Config, NoTls};
 use uuid::Uuid;
 
@@ -18,6 +19,8 @@ use crate::ring::TestRing;
 const PASSWORD: &str = "plum orbit lantern";
 const SITES_PER_TEAM: usize = 250;
 const BATCH_EVENTS: usize = 20;
+const FILL_BATCH_EVENTS: usize = 1_000;
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The time limit for a response's head, and for each further part of its body.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -137,6 +140,70 @@ async fn checked(request: RequestBuilder) -> anyhow::Result<Response> {
 }
 
 impl SiteClient {
+    /// Spreads page views over the last 23 hours, in visits of four pages.
+    pub(super) async fn fill_day(&self, events: usize) -> anyhow::Result<()> {
+        const SECONDS: usize = 23 * 3_600;
+        let (site, start) = (
+            &self.domain,
+            jiff::Timestamp::now().as_second() - SECONDS as i64,
+        );
+        let view = |number: usize| {
+            let visitor = number / 4;
+            json!({"name": "pageview", "url": format!("https://{site}/{}", number % 499), "visitor": visitor.to_string(),
+                "referrer": format!("https://source{}.example/", visitor % 41), "user_agent": USER_AGENT,
+                "time": start + (number * SECONDS / events) as i64})
+        };
+        for first in (0..events).step_by(FILL_BATCH_EVENTS) {
+            let batch = Vec::from_iter((first..events).take(FILL_BATCH_EVENTS).map(view));
+            let request = self
+                .client
+                .post(format!("{}/v1/events", self.url))
+                .bearer_auth(&self.key);
+            checked(request.json(&json!({"site": site, "events": batch}))).await?;
+        }
+        // Most of the events are late, and reports include them only after a checkpoint.
+        let query = json!({"site_id": site, "date_range": "all", "metrics": ["events"]});
+        let started = Instant::now();
+        loop {
+            let request = self
+                .client
+                .post(format!("{}/v2/query", self.url))
+                .bearer_auth(&self.key);
+            let report = checked(request.json(&query)).await?.json::<Value>().await?;
+            let counted = report
+                .pointer("/results/0/metrics/0")
+                .and_then(Value::as_u64);
+            if counted >= Some(events as u64) {
+                return Ok(());
+            }
+            ensure!(
+                started.elapsed() < RESPONSE_TIMEOUT,
+                "{site} counts {counted:?} of {events} events"
+            );
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Waits until one of the site's erasures is in one of these states.
+    pub(super) async fn wait_for_erasure(&self, expected: &[&str]) -> anyhow::Result<()> {
+        loop {
+            let request = self
+                .client
+                .get(format!("{}/v1/erasures", self.url))
+                .bearer_auth(&self.key);
+            let list = checked(request).await?.json::<Value>().await?;
+            let erasures = list.get("erasures").and_then(Value::as_array);
+            let mut states = erasures
+                .into_iter()
+                .flatten()
+                .filter_map(|it| it.get("state")?.as_str());
+            if states.any(|state| expected.contains(&state)) {
+                return Ok(());
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
     /// Makes one request. A stream or connection stays open until the result is dropped.
     pub(super) async fn send(&self, demand: Demand) -> anyhow::Result<Box<dyn Send + Sync>> {
         let (site, name) = (&self.domain, Uuid::new_v4().to_string());
@@ -181,7 +248,6 @@ impl SiteClient {
             ),
             Demand::SignInLink => post("v1/sign-in-links", json!({})),
             Demand::Segment => add("segments", json!({"name": name, "filters": filters})),
-
             Demand::Alert => add(
                 "alerts",
                 json!({"name": name, "on": "silence", "webhook": self.url}),

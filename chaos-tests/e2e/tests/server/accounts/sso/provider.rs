@@ -115,6 +115,10 @@ impl Provider {
                 query["state"]
             ))
             .await;
+        // The request has neither the host nor the scheme of `public_url`, as behind a bare `proxy_pass`.
+        for cookie in reply.headers.get_all("set-cookie") {
+            assert!(cookie.to_str().unwrap().ends_with("; Secure"), "{cookie:?}");
+        }
         reply.headers["location"].to_str().unwrap().to_owned()
     }
 

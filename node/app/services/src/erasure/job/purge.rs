@@ -9,8 +9,10 @@ use std::{
 use ringtail_analytics::SiteView;
 use ringtail_archive::{Archive, OrphanPlan};
 use ringtail_checkpoint::StoreError;
-use ringtail_metadata::{Erasure, ErasureLocation, ErasureStage, METADATA_GROUP, MetadataCommand};
-use ringtail_proto::{Generation, GroupId, NodeId, SiteGeneration, SiteId};
+use ringtail_metadata::{
+    ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, METADATA_GROUP, MetadataCommand,
+};
+use ringtail_proto::{Feature, Generation, GroupId, NodeId, SiteGeneration, SiteId};
 use ringtail_runtime::spawn_blocking;
 
 use super::{ErasureError, ErasureJob, log_failure};
@@ -28,9 +30,7 @@ impl ErasureJob {
     /// Runs one purge round for all erasures in the purge phase.
     pub(super) async fn purge(&self) {
         self.export_oldest_erasure();
-        let purging = self.purging_erasures();
-        self.residue.retain(&purging);
-        if purging.is_empty() || !self.residue.is_round_due(&purging, self.clock.elapsed()) {
+        if !self.start_round() {
             return;
         }
         // Other nodes depend on this too: only a group's leader can archive its log, and no replica purges the log
@@ -44,8 +44,10 @@ impl ErasureJob {
             )
             .await,
         );
-        for erasure in &purging {
-            log_failure(self.purge_locations(erasure).await);
+        let mut before = Vec::new();
+        for location in FIRST_LOCATIONS.into_iter().chain([ErasureLocation::Mirror]) {
+            log_failure(self.purge_location(location, &before).await);
+            before.push(location);
         }
         log_failure(self.purge_log().await);
         log_failure(self.purge_store().await);
@@ -60,20 +62,35 @@ impl ErasureJob {
             .set(oldest.unwrap_or_default() as f64);
     }
 
-    /// Purges the locations in order, stopping at the first one that is not finished.
-    async fn purge_locations(&self, erasure: &Erasure) -> Result<(), ErasureError> {
-        for location in FIRST_LOCATIONS.into_iter().chain([ErasureLocation::Mirror]) {
-            let is_done = erasure.is_cleared(self.node, location);
-            if !is_done && !self.purge_location(erasure, location).await? {
-                break;
-            }
+    /// Admits the next batch if it is due, and returns true if a round should run.
+    fn start_round(&self) -> bool {
+        let (erasures, now) = (self.metadata.view().erasures(), self.clock.elapsed());
+        let ready = erasures
+            .iter()
+            .filter(|erasure| erasure.stage == ErasureStage::Clearing);
+        let expects_more = erasures.iter().any(|erasure| erasure.is_visible());
+        for begun in ready.clone().filter(|erasure| !erasure.cleared.is_empty()) {
+            self.residue.schedule.lock().follow(begun.id, now);
         }
-        Ok(())
+        let ready = ready.map(|erasure| erasure.id).collect();
+        self.residue.schedule.lock().admit(ready, expects_more, now);
+        let purging = self.purging_erasures();
+        self.residue.retain(&purging);
+        let purged = purging.iter().flat_map(|erasure| erasure.cleared.values());
+        self.residue
+            .schedule
+            .lock()
+            .start_round(purged.map(BTreeMap::len).sum(), now)
     }
 
     fn purging_erasures(&self) -> Vec<Arc<Erasure>> {
-        let mut erasures = self.metadata.view().erasures();
-        erasures.retain(|erasure| erasure.stage == ErasureStage::Clearing);
+        let (mut erasures, schedule) = (
+            self.metadata.view().erasures(),
+            self.residue.schedule.lock(),
+        );
+        erasures.retain(|erasure| {
+            erasure.stage == ErasureStage::Clearing && schedule.is_admitted(erasure.id)
+        });
         erasures
     }
 
@@ -88,14 +105,28 @@ impl ErasureJob {
         due
     }
 
-    /// Purges one location. Returns `true` if no data of the subject remains there.
+    /// Purges a location for the erasures that have finished the locations in `before`.
     async fn purge_location(
+        &self,
+        location: ErasureLocation,
+        before: &[ErasureLocation],
+    ) -> Result<(), ErasureError> {
+        let mut purged = Vec::new();
+        for erasure in self.due(location, before) {
+            let outcome = self.purge_subject(&erasure, location).await;
+            log_failure(outcome.map(|is_purged| purged.extend(is_purged.then_some(erasure))));
+        }
+        self.record_purged(&purged, location).await
+    }
+
+    /// Purges a location for one erasure. Returns `true` if no data of the subject remains there.
+    async fn purge_subject(
         &self,
         erasure: &Erasure,
         location: ErasureLocation,
     ) -> Result<bool, ErasureError> {
         let group = self.partitions.slots().group_of(erasure.site);
-        let is_purged = match location {
+        Ok(match location {
             ErasureLocation::Spool => {
                 let oldest = self.router.oldest_spooled();
                 oldest.is_none_or(|oldest| oldest > erasure.until)
@@ -121,26 +152,39 @@ impl ErasureJob {
                         .await
             }
             ErasureLocation::Log | ErasureLocation::Store => false,
-        };
-        if is_purged {
-            self.record_purged(erasure, location).await?;
-        }
-        Ok(is_purged)
+        })
     }
 
     async fn record_purged(
         &self,
-        erasure: &Erasure,
+        erasures: &[Arc<Erasure>],
         location: ErasureLocation,
     ) -> Result<(), ErasureError> {
-        let (erasure, node) = (erasure.id, self.node);
-        tracing::info!(%erasure, location = location.name(), "erase: location purged");
-        self.execute(MetadataCommand::RecordCleared {
-            erasure,
-            node,
-            location,
-        })
-        .await
+        let node = self.node;
+        for erasure in erasures {
+            tracing::info!(erasure = %erasure.id, location = location.name(), "erase: location purged");
+        }
+        if self.metadata.view().has_feature(Feature::BatchedPurges) {
+            for batch in erasures.chunks(ERASURES_MAX) {
+                let erasures = batch.iter().map(|erasure| erasure.id).collect();
+                self.execute(MetadataCommand::RecordAllCleared {
+                    erasures,
+                    node,
+                    location,
+                })
+                .await?;
+            }
+        } else {
+            for erasure in erasures.iter().map(|erasure| erasure.id) {
+                self.execute(MetadataCommand::RecordCleared {
+                    erasure,
+                    node,
+                    location,
+                })
+                .await?;
+            }
+        }
+        Ok(())
     }
 
     /// Returns `true` if this node hosts the group or is assigned to host it.
@@ -303,23 +347,34 @@ impl ErasureJob {
             return Ok(());
         }
         let first = log.first_segment();
-        for erasure in &due {
-            let last = self.residue.segments.lock().get(&erasure.id).copied();
-            if last.is_none_or(|last| first <= last) {
-                continue;
-            }
-            let log = Arc::clone(log);
-            let removed = spawn_blocking(move || log.remove_kept()).await;
-            removed.map_err(|_| ErasureError::Stopping)??;
-            self.record_purged(erasure, ErasureLocation::Log).await?;
+        due.retain(|erasure| {
+            self.residue
+                .segments
+                .lock()
+                .get(&erasure.id)
+                .is_some_and(|last| *last < first)
+        });
+        if due.is_empty() {
+            return Ok(());
         }
-        Ok(())
+        let log = Arc::clone(log);
+        let removed = spawn_blocking(move || log.remove_kept()).await;
+        removed.map_err(|_| ErasureError::Stopping)??;
+        self.record_purged(&due, ErasureLocation::Log).await
     }
 
     /// Rewrites the store's files of the affected groups, once for all erasures that are due.
     async fn purge_store(&self) -> Result<(), ErasureError> {
         let due = self.due(ErasureLocation::Store, &FIRST_LOCATIONS);
-        if due.is_empty() {
+        let is_batch_incomplete = self.due(ErasureLocation::Store, &[]).len() > due.len();
+        if due.is_empty()
+            || is_batch_incomplete
+                && self
+                    .residue
+                    .schedule
+                    .lock()
+                    .is_batch_recent(self.clock.elapsed())
+        {
             return Ok(());
         }
         let store = Arc::clone(&self.store);
@@ -333,9 +388,7 @@ impl ErasureJob {
             _ => 0,
         });
         if purged? {
-            for erasure in &due {
-                self.record_purged(erasure, ErasureLocation::Store).await?;
-            }
+            self.record_purged(&due, ErasureLocation::Store).await?;
         }
         Ok(())
     }
