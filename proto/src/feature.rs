@@ -192,5 +192,9 @@ features! {
     17 => {
         /// One command with which a node records the progress of many erasures.
         BatchedPurges,
+        /// Alerts and email reports that the leaders of the partitions send, instead of the leader of the metadata.
+        DistributedNotices,
+        /// Rows for the exclusions of finished erasures, which then leave the rules of their site.
+        ExclusionRows,
     }
 }

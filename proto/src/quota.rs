@@ -47,7 +47,7 @@ pub struct Quota {
     pub reports: u32,
     /// The total size of segments, links, alerts and other site records.
     pub record_bytes: u64,
-    /// Attempts to deliver an email or a webhook per clock hour.
+    /// Attempts to deliver an email or a webhook per clock hour and node.
     pub notifications_per_hour: u32,
 }
 

@@ -52,11 +52,13 @@ pub enum SiteRow {
     ExpiredOrder(u64),
     /// The index of the links of one visitor id or user key. The second number distinguishes the rows of an id.
     LinkIndex(u64, u64),
+    /// The exclusions of finished erasures, by the hash of a visitor or user. Row 0 holds the latest time that they cover.
+    Exclusions(u64),
 }
 
 impl SiteRow {
     /// The key that sorts after all others.
-    pub const LAST: Self = Self::LinkIndex(u64::MAX, u64::MAX);
+    pub const LAST: Self = Self::Exclusions(u64::MAX);
 }
 
 /// An update or deletion of one row.

@@ -35,6 +35,7 @@ mod sql_abuse;
 mod views;
 mod visible_latency;
 mod volume;
+mod waiting_sites;
 
 use std::{future::Future, pin::Pin};
 
@@ -71,7 +72,7 @@ macro_rules! measurement {
 }
 
 /// All benchmarks, in the order in which they run.
-pub const BENCHMARKS: [Benchmark; 40] = [
+pub const BENCHMARKS: [Benchmark; 41] = [
     measurement!(idle, true),
     measurement!(beacons, true),
     measurement!(grpc_stream, true),
@@ -100,6 +101,7 @@ pub const BENCHMARKS: [Benchmark; 40] = [
     measurement!(beacons_steady, false),
     measurement!(accounts, false),
     measurement!(million_sites, false),
+    measurement!(waiting_sites, false),
     measurement!(peers, false),
     measurement!(mirror, false),
     measurement!(ring_power, false),

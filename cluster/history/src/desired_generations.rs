@@ -5,7 +5,7 @@ use ringtail_proto::{Generation, SiteGeneration, SiteId};
 
 /// The generations that the ring's administrators have requested for each site. This view may be stale.
 pub trait DesiredGenerations: Send + Sync + 'static {
-    /// Returns all sites that were reprocessed at least once or are being deleted.
+    /// Returns the sites whose generations may have to change. It may omit those of groups that this node does not lead.
     fn sites(&self) -> Vec<SiteId>;
 
     /// Returns the desired generations of a site.

@@ -41,7 +41,7 @@ pub enum MetadataError {
     #[error("{field} is not valid: {reason}")]
     InvalidField { field: String, reason: String },
     /// The ring has the maximum number of sites.
-    #[error("the ring has reached its limit of {max} sites")]
+    #[error("the ring has reached its limit of {max} sites; the setting `sites_max` raises it")]
     TooManySites {
         /// The limit.
         max: u32,

@@ -58,7 +58,7 @@ pub use handle::{
     metadata::{Actor, DEADLINE, ENTRY_BYTES_MAX, Metadata, MetadataDeps, NewKey},
     new_ring::{MetadataSnapshotView, NewRing, begin_new_ring, row_for_new_ring},
     recovered_ring::{reserve_node_ids, skip_lost_entries},
-    restored_generations::restrict_to_restored_generations,
+    restored_generations::{restore_exclusions, restrict_to_restored_generations},
     ring_link::RingLink,
 };
 pub use ids::{ClusterId, ErasureId, GoalId, JoinTokenId, KeyId};
@@ -121,5 +121,5 @@ pub use site::{
 pub use versioned::FORMAT_VERSION;
 pub use view::{
     MetadataView, cluster_records::ClusterRecords, exchange_rates::ExchangeRates,
-    opened_link::SharedLinkRef,
+    opened_link::SharedLinkRef, site_schedule::SiteSchedule,
 };

@@ -13,6 +13,7 @@ mod quotas;
 mod records;
 mod ring;
 pub(crate) mod sharded;
+pub(crate) mod site_schedule;
 mod sites;
 mod tenants;
 
@@ -29,7 +30,7 @@ use parking_lot::Mutex;
 use ringtail_proto::{GroupId, NodeId, SiteId};
 use ringtail_ring::SlotTable;
 
-use self::tenants::TenantIndex;
+use self::{site_schedule::Subscribers, tenants::TenantIndex};
 use crate::{
     access::{
         join_token::JoinToken,
@@ -65,6 +66,7 @@ struct KeyEntry {
 pub struct MetadataView {
     /// Replaced as a whole when a snapshot is installed.
     tables: ArcSwap<Tables>,
+    subscribers: Subscribers,
 }
 
 struct Tables {
@@ -83,6 +85,8 @@ struct Tables {
     awaiting_settings: Mutex<BTreeSet<SiteId>>,
     generation_sets: Sharded<SiteId, Arc<SiteGenerationSet>>,
     retentions: Sharded<SiteId, SiteRetention>,
+    /// The sites in `retentions` that keep their visits.
+    keeping_visits: Mutex<BTreeSet<SiteId>>,
     deleted_sites: Sharded<SiteId, Arc<DeletedSite>>,
     records: Sharded<SiteId, Arc<SiteRecords>>,
     cluster_records: Arc<ClusterRecords>,
@@ -125,6 +129,7 @@ impl Tables {
             awaiting_settings: Mutex::default(),
             generation_sets: Sharded::new(),
             retentions: Sharded::new(),
+            keeping_visits: Mutex::default(),
             deleted_sites: Sharded::new(),
             records: Sharded::new(),
             cluster_records: Arc::default(),
@@ -142,6 +147,7 @@ impl MetadataView {
     pub(crate) fn new() -> Self {
         Self {
             tables: ArcSwap::from_pointee(Tables::new()),
+            subscribers: Subscribers::default(),
         }
     }
 
@@ -159,6 +165,7 @@ impl MetadataView {
             }
         }
         self.tables.store(next);
+        self.subscribers.all_changed();
     }
 
     /// Runs `access` with the index of the audit log.

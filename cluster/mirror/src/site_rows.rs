@@ -22,6 +22,8 @@ const OTHERS: (SiteRow, SiteRow) = (
     SiteRow::Lines(FIRST, FIRST),
     SiteRow::ExpiredOrder(u64::MAX),
 );
+const EXCLUSIONS: (SiteRow, SiteRow) =
+    (SiteRow::Exclusions(u64::MIN), SiteRow::Exclusions(u64::MAX));
 
 /// A row and its value, or `None` if the row was removed.
 pub(crate) type RowUpdate = (SiteRow, Option<Bytes>);
@@ -47,7 +49,7 @@ impl SiteRows {
     /// Selects all mirrored rows of a site. Day and month rollups and the link index are excluded, because each
     /// replica derives them from other rows.
     fn all(reader: SiteReader) -> Self {
-        let ranges = [HOT, HOURS, IDS, OTHERS].into();
+        let ranges = [HOT, HOURS, IDS, OTHERS, EXCLUSIONS].into();
         Self {
             reader,
             changed: VecDeque::new(),

@@ -101,6 +101,15 @@ impl PartitionMachine {
     /// Sends each site its slices concurrently, then waits for all responses.
     async fn send(&self, plan: &mut ApplyPlan) -> Result<(), PartitionError> {
         let sites = plan.sites.iter().map(|work| work.site);
+        let with_events = plan
+            .sites
+            .iter()
+            .filter(|work| !work.slices.iter().all(Slice::is_command));
+        self.partition
+            .sites
+            .written
+            .lock()
+            .extend(with_events.map(|work| work.site.site));
         let addresses = self.partition.sites.addresses(sites);
         let sent: Vec<_> = plan
             .sites

@@ -96,6 +96,24 @@ impl Partitions {
             .collect()
     }
 
+    /// Returns the groups that this node leads.
+    #[must_use]
+    pub fn led(&self) -> BTreeSet<GroupId> {
+        let mut groups = self.hosted();
+        groups.retain(|group| self.is_leader(*group));
+        groups
+    }
+
+    /// Returns the sites that have received events since the last call, in arbitrary order.
+    #[must_use]
+    pub fn take_written_sites(&self) -> Vec<SiteId> {
+        let replicas = self.replicas();
+        replicas
+            .iter()
+            .flat_map(|replica| std::mem::take(&mut *replica.partition.sites.written.lock()))
+            .collect()
+    }
+
     /// Returns true if a read has found damage in a group's rows on this node.
     #[must_use]
     pub fn is_damaged(&self, group: GroupId) -> bool {

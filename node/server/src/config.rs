@@ -192,6 +192,8 @@ documented_settings! {
         /// Who may create an account: `closed` for the operator alone, `invitation`, or `open` for anyone who confirms
         /// an email address. `open` requires `smtp_server` and `public_url`.
         pub sign_up: SignUpMode,
+        /// The most sites in the ring, 1,000,000 to 100,000,000. The ring raises its limit to the value of the metadata leader, and never lowers it.
+        pub sites_max: u32,
         /// The default of the quota `sites`, which a user's teams share.
         pub sites_per_team_max: u32,
         /// The issuer URL of an OpenID Connect provider; empty for no single sign-on. It requires `public_url`.
@@ -217,7 +219,7 @@ documented_settings! {
         pub dns_servers: Vec<String>,
         /// Networks (CIDR) that webhooks and proofs of domains may reach in addition to the public internet.
         pub webhook_networks: Vec<String>,
-        /// The seconds between checks of alerts and email reports, and before the first retry of a delivery, 1 to 600.
+        /// The seconds between searches for alerts and email reports that are due, and before the first retry of a delivery, 1 to 600.
         pub alert_check_seconds: u64,
         /// The seconds that running requests may take during a shutdown, 0 to 600.
         pub drain_seconds_max: u64,
@@ -298,6 +300,7 @@ impl Default for Config {
             mail_from: String::new(),
             public_url: String::new(),
             sign_up: SignUpMode::Invitation,
+            sites_max: 1_000_000,
             sites_per_team_max: 500,
             oidc_issuer: String::new(),
             oidc_client_id: String::new(),
@@ -406,6 +409,12 @@ impl Config {
             ("backups_kept", u64::from(self.backups_kept), 1, 10_000),
             ("sql_seconds_max", self.sql_seconds_max, 1, 86_400),
             ("sql_rows_max", self.sql_rows_max, 1, 1 << 44),
+            (
+                "sites_max",
+                u64::from(self.sites_max),
+                1_000_000,
+                100_000_000,
+            ),
             ("alert_check_seconds", self.alert_check_seconds, 1, 600),
             ("trace_one_in", self.trace_one_in, 1, 1_000_000_000),
             ("drain_seconds_max", self.drain_seconds_max, 0, 600),

@@ -71,13 +71,13 @@ pub(crate) fn start(
         .scrub
         .start(&mut jobs, scrub, data.rebuilt_store());
     node.forecast_service.start(&mut jobs, &node.services);
-    start_ring_jobs(&mut jobs, node);
+    start_ring_jobs(&mut jobs, node, config);
     node.watch_catch_up(&mut jobs);
     jobs
 }
 
 /// Starts the jobs for ring membership and replica placement.
-fn start_ring_jobs(jobs: &mut JobRunner, node: &RunningNode) {
+fn start_ring_jobs(jobs: &mut JobRunner, node: &RunningNode, config: &Config) {
     let metadata = &node.metadata;
     let health: Arc<dyn NodeHealthSource> = Arc::new(node.services.peer_health());
     let groups: OpenGroups = {
@@ -100,7 +100,10 @@ fn start_ring_jobs(jobs: &mut JobRunner, node: &RunningNode) {
     let reconciler = PlacementReconciler::new(
         metadata.clone(),
         health,
-        PlacementReconcilerOptions::default(),
+        PlacementReconcilerOptions {
+            limits: ringtail_metadata::Limits::for_sites(config.sites_max),
+            ..PlacementReconcilerOptions::default()
+        },
         node.actor().clone(),
     );
     let membership_guard = Arc::clone(&node.membership_guard);

@@ -11,12 +11,15 @@ mod survivors;
 use std::path::PathBuf;
 
 use ringtail_aggregator::Aggregator;
+use ringtail_analytics::RuleSet;
 use ringtail_archive::{Archive, ArchiveError, ArchiveOptions};
 use ringtail_backup::{BackupRestorer, RecoveryTarget};
+use ringtail_cli::print_note;
 use ringtail_membership::data_directory::{BOOTSTRAP_NODE, DataDirectory, RecoveryFence};
-use ringtail_metadata::{ClusterId, skip_lost_entries};
+use ringtail_metadata::{ClusterId, Erasure, restore_exclusions, skip_lost_entries};
 use ringtail_proto::GroupId;
 use ringtail_runtime::{Clock as _, SystemClock};
+use ringtail_services::archive::exclusions;
 use uuid::Uuid;
 
 use self::plan::PartitionSource;
@@ -121,6 +124,13 @@ async fn write_groups(
     if plan.may_lack_metadata() {
         skip_lost_entries(&*target.store, &plan.live_generations()).map_err(ExitError::failure)?;
     }
+    for erasure in
+        restore_exclusions(&*target.store, with_exclusions).map_err(ExitError::failure)?
+    {
+        print_note(&format!(
+            "repeat erasure {erasure} if its site is recovered to a time before that erasure"
+        ));
+    }
     let (mut archive, mut missing_objects) = (archive, 0);
     for (group, source) in &plan.partitions {
         match source {
@@ -154,6 +164,15 @@ async fn write_groups(
     }
     close(target.store, target.log).await?;
     Ok((missing_objects, archive))
+}
+
+/// Returns encoded rules that also exclude the subject of an erasure, or `None` if they would be too large.
+fn with_exclusions(rules: &[u8], erasure: &Erasure) -> Option<Vec<u8>> {
+    let mut rules = RuleSet::decode_or_default(rules).ok()?;
+    exclusions(erasure)
+        .into_iter()
+        .for_each(|exclusion| rules.exclude(exclusion));
+    rules.encode().ok()
 }
 
 /// Copies the spools, and saves the certificate with which the new node rejects returning members.

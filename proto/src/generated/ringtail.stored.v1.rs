@@ -206,7 +206,7 @@ pub struct ImportMark {
 pub struct SiteCommand {
     #[prost(uint64, tag = "1")]
     pub site: u64,
-    #[prost(oneof = "site_command::Change", tags = "2, 3, 4, 5, 6, 7")]
+    #[prost(oneof = "site_command::Change", tags = "2, 3, 4, 5, 6, 7, 8")]
     pub change: ::core::option::Option<site_command::Change>,
 }
 /// Nested message and enum types in `SiteCommand`.
@@ -230,6 +230,10 @@ pub mod site_command {
         /// Removes the totals of the import with this ID. Sent only once all nodes have feature level 7.
         #[prost(uint64, tag = "7")]
         RemoveTotals(u64),
+        /// An encoded rule set that has only the exclusions of finished erasures. Every generation stores
+        /// them as rows. Sent only once all nodes have feature level 17.
+        #[prost(bytes, tag = "8")]
+        StoreExclusions(::prost::bytes::Bytes),
     }
 }
 /// A part of the daily totals that another product exported. Applying it again changes nothing.

@@ -55,7 +55,7 @@ impl ChangeWriter {
             Some(Change::Settings(_)) => SETTINGS,
             Some(Change::ImportFinished(_)) => IMPORT_FINISHED,
             Some(Change::Expiry(_)) => EXPIRY,
-            Some(Change::Erasure(_)) => ERASURE,
+            Some(Change::Erasure(_) | Change::StoreExclusions(_)) => ERASURE,
             Some(Change::ImportedTotals(_) | Change::RemoveTotals(_)) => TOTALS,
             None => OTHER,
         };

@@ -24,6 +24,7 @@ const TIMED_IDS: &str = "timed ids";
 const SUMMARIES: &str = "summaries";
 const BUYER: &str = "buyer";
 const EXPIRED_ORDER: &str = "expired order";
+const EXCLUSIONS: &str = "exclusions";
 /// The kind of the marker rows that list the days for which a site has rows.
 pub(super) const DAY: &str = "day";
 /// The kind of a group's own state. It is stored under the unused site id 0, with the group id as the generation.
@@ -96,6 +97,7 @@ impl RowLocation {
             SiteRow::Summaries(key) => (SUMMARIES, Some(spread(key)), key as i64),
             SiteRow::Buyer(key) => (BUYER, Some(spread(key)), key as i64),
             SiteRow::ExpiredOrder(key) => (EXPIRED_ORDER, Some(spread(key)), key as i64),
+            SiteRow::Exclusions(key) => (EXCLUSIONS, Some(spread(key)), key as i64),
             SiteRow::ExpiredSales(end) => (EXPIRED_SALES, Some(end), 0),
             SiteRow::TimedIds(hour, index) => (TIMED_IDS, Some(hour), index.0 as i64),
             SiteRow::DayRollup(..)
@@ -173,6 +175,7 @@ pub(super) fn row_from_columns(kind: &str, hour: CqlTimestamp, number: i64) -> O
         SUMMARIES => SiteRow::Summaries(number as u64),
         BUYER => SiteRow::Buyer(number as u64),
         EXPIRED_ORDER => SiteRow::ExpiredOrder(number as u64),
+        EXCLUSIONS => SiteRow::Exclusions(number as u64),
         EXPIRED_SALES => SiteRow::ExpiredSales(hour),
         TIMED_IDS => SiteRow::TimedIds(hour, LogIndex(number as u64)),
         _ => return None,

@@ -35,6 +35,7 @@ const SUMMARIES: u8 = 19;
 const BUYER: u8 = 20;
 const EXPIRED_ORDER: u8 = 21;
 const LINK_INDEX: u8 = 22;
+const EXCLUSIONS: u8 = 23;
 
 /// The key of one row of a group. Keys sort by kind, then by site and generation, then by the remaining fields. The
 /// site rows of all sites in a group are therefore adjacent, and so are all rollups of one site generation.
@@ -141,6 +142,7 @@ pub(crate) const fn kind_of(row: SiteRow) -> u8 {
         SiteRow::Buyer(..) => BUYER,
         SiteRow::ExpiredOrder(..) => EXPIRED_ORDER,
         SiteRow::LinkIndex(..) => LINK_INDEX,
+        SiteRow::Exclusions(..) => EXCLUSIONS,
     }
 }
 
@@ -186,6 +188,7 @@ pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
             SiteRow::ExpiredOrder(u64::MIN),
             SiteRow::ExpiredOrder(u64::MAX),
         )),
+        EXCLUSIONS => Some((SiteRow::Exclusions(u64::MIN), SiteRow::Exclusions(u64::MAX))),
         LINK_INDEX => Some((
             SiteRow::LinkIndex(u64::MIN, u64::MIN),
             SiteRow::LinkIndex(u64::MAX, u64::MAX),
@@ -223,6 +226,7 @@ fn put_row(bytes: &mut BytesMut, row: SiteRow) {
         | SiteRow::Visitor(hash)
         | SiteRow::Summaries(hash)
         | SiteRow::Buyer(hash)
+        | SiteRow::Exclusions(hash)
         | SiteRow::ExpiredOrder(hash) => bytes.put_u64(hash),
         SiteRow::ImportedTotals(date, number) => {
             put_hour(bytes, date);
@@ -284,6 +288,7 @@ fn take_row(kind: u8, bytes: &mut &[u8]) -> Option<SiteRow> {
         EXPIRED_SALES => SiteRow::ExpiredSales(take_hour(bytes)?),
         SUMMARIES => SiteRow::Summaries(bytes.try_get_u64().ok()?),
         LINK_INDEX => SiteRow::LinkIndex(bytes.try_get_u64().ok()?, bytes.try_get_u64().ok()?),
+        EXCLUSIONS => SiteRow::Exclusions(bytes.try_get_u64().ok()?),
         BUYER => SiteRow::Buyer(bytes.try_get_u64().ok()?),
         EXPIRED_ORDER => SiteRow::ExpiredOrder(bytes.try_get_u64().ok()?),
         TIMED_IDS => SiteRow::TimedIds(take_hour(bytes)?, LogIndex(bytes.try_get_u64().ok()?)),

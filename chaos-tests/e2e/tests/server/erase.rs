@@ -4,6 +4,7 @@ mod cost;
 pub(crate) mod erasures;
 mod events;
 mod files;
+mod many_people;
 mod one_node;
 mod reports;
 pub(crate) mod retention;

@@ -1,10 +1,10 @@
 //! The handle through which a node reads and changes the metadata.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use ringtail_checkpoint::CheckpointStore;
-use ringtail_proto::{LogIndex, NodeId, SiteId, UnixMillis};
+use ringtail_proto::{GroupId, LogIndex, NodeId, SiteId, UnixMillis};
 use ringtail_runtime::{boxed, spawn_blocking};
 use tokio::sync::watch;
 
@@ -88,6 +88,17 @@ pub struct Metadata {
 }
 
 impl Metadata {
+    /// Returns all partitions if this node leads the metadata group, and none otherwise.
+    #[must_use]
+    pub fn partitions_if_leader(&self) -> BTreeSet<GroupId> {
+        let cluster = self.view().cluster().filter(|_| self.is_leader());
+        cluster
+            .into_iter()
+            .flat_map(|cluster| 1..=cluster.groups)
+            .map(GroupId)
+            .collect()
+    }
+
     /// Creates a handle for group 0, which must have been opened with `machine`. The handle cannot reach other nodes
     /// until it is given a link.
     #[must_use]

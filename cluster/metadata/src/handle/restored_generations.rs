@@ -1,5 +1,4 @@
-//! Adjusts generations and erasures for a ring that is restored from its sites' rows alone, and therefore cannot
-//! rebuild any generation.
+//! Adjusts generations and erasures for a restored ring whose metadata and partitions may be of different ages.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +8,7 @@ use ringtail_proto::{Generation, SiteGeneration};
 
 use crate::{
     error::MetadataError,
+    ids::ErasureId,
     machine::{
         self,
         rows::{self, generation_set_to_row},
@@ -26,7 +26,8 @@ use crate::{
 const STILL_COUNTED: &str = "the mirror that this ring was restored from still counted them, and they cannot be erased without the site's \
      archive";
 
-/// Restricts the metadata in the store to the restored generations, which are given with their rules. Abandons the
+/// Restricts the metadata in the store to the restored generations, which are given with their rules, for a ring that has only its
+/// sites' rows and cannot rebuild any generation. Abandons the
 /// reprocessing and erasures that can no longer complete, and returns a human-readable warning for each.
 ///
 /// `excludes_subject` returns whether a generation with the given rules excludes the subject of an erasure.
@@ -95,6 +96,59 @@ pub fn restrict_to_restored_generations(
     Ok(warnings)
 }
 
+/// Adds the exclusions of the recorded erasures to the rules of their sites again, for a ring whose partitions may be older than its
+/// metadata. Such a partition may still have the subjects' events, and lack the rows to which the exclusions have moved.
+///
+/// `extend` returns rules with an erasure's exclusions added, or `None` if they do not fit. Returns the erasures that did not fit.
+///
+/// # Errors
+/// Fails if rows cannot be read or written.
+pub fn restore_exclusions(
+    store: &dyn CheckpointStore,
+    extend: impl Fn(&[u8], &Erasure) -> Option<Vec<u8>>,
+) -> Result<Vec<ErasureId>, MetadataError> {
+    let group = store
+        .group(METADATA_GROUP)
+        .map_err(MetadataError::storage)?;
+    let view = MetadataView::new();
+    machine::load(&*group.snapshot(), &view)?;
+    let (mut sets, mut omitted) = (BTreeMap::new(), Vec::new());
+    for erasure in view
+        .erasures()
+        .iter()
+        .filter(|erasure| erasure.has_taken_effect())
+    {
+        let Some(stored) = view.generation_set(erasure.site) else {
+            continue;
+        };
+        let set = sets
+            .entry(erasure.site)
+            .or_insert_with(|| SiteGenerationSet::clone(&stored));
+        let next = set.next.as_mut().map(|next| &mut next.record);
+        for record in [
+            Some(&mut set.serving),
+            set.former.as_mut(),
+            next,
+            set.successor.as_mut(),
+        ]
+        .into_iter()
+        .flatten()
+        {
+            match extend(&record.rules, erasure) {
+                Some(rules) => record.rules = rules,
+                None => omitted.push(erasure.id),
+            }
+        }
+    }
+    let mut batch = GroupBatch::new();
+    for (site, set) in sets {
+        batch.put(&rows::generation_set_row(site), generation_set_to_row(&set));
+    }
+    group.commit(batch).map_err(MetadataError::storage)?;
+    omitted.dedup();
+    Ok(omitted)
+}
+
 /// Returns a warning if the site was supposed to have a newer generation than the restored one.
 fn lost_generation_warning(
     site: &Site,
@@ -138,7 +192,10 @@ fn restored_stage(
     {
         return None;
     }
-    let stage = match excludes_subject(&latest.rules, erasure) {
+    // The exclusions of a finished erasure leave the rules, so later generations lack them.
+    let never_counted =
+        erasure.has_taken_effect() && (1..=latest.generation).contains(&erasure.generation);
+    let stage = match never_counted || excludes_subject(&latest.rules, erasure) {
         // The successor is complete and will become the serving generation.
         true if generation_set.successor.is_some() => return None,
         true => ErasureStage::Clearing,
@@ -156,7 +213,6 @@ mod tests {
     use super::*;
     use crate::{
         domain::Domain,
-        ids::ErasureId,
         machine::rows::site_to_row,
         site::{
             SiteOptions,
@@ -301,6 +357,55 @@ mod tests {
         for (warnings, expect) in warnings.iter().zip(expect.2) {
             assert!(warnings.contains(expect), "{warnings}");
         }
+    }
+
+    #[test]
+    fn a_later_generation_lacks_the_subject_of_a_retired_erasure() {
+        let set = generation_set(record(2, b""), None, None, None);
+        check(
+            Some(set),
+            Some(ErasureStage::Clearing),
+            &[(2, b"")],
+            ("2 - - -", Some("clearing"), &[]),
+        );
+    }
+
+    #[test]
+    fn a_recovery_returns_retired_exclusions_to_the_rules_as_far_as_they_fit() {
+        let store = MemoryStore::default();
+        let group = store
+            .group(METADATA_GROUP)
+            .expect("the memory store does not fail");
+        let set = generation_set(record(1, b""), None, Some(record(2, b"")), None);
+        let mut batch = GroupBatch::new();
+        batch.put(&rows::site_row(ID), site_to_row(&site()));
+        batch.put(&rows::generation_set_row(ID), generation_set_to_row(&set));
+        for (id, stage) in [
+            (1, ErasureStage::Clearing),
+            (2, ErasureStage::Resolved),
+            (3, ErasureStage::Clearing),
+            (4, ErasureStage::Clearing),
+        ] {
+            batch.put(
+                &rows::erasure_row(ErasureId(id)),
+                rows::erasure_to_row(&erasure(id, stage)),
+            );
+        }
+        group.commit(batch).expect("the memory store does not fail");
+        let extend = |rules: &[u8], erasure: &Erasure| {
+            (rules.len() < 2).then(|| [rules, &[erasure.id.0 as u8]].concat())
+        };
+        let omitted = restore_exclusions(&store, extend).expect("the memory store does not fail");
+        assert_eq!(omitted, [ErasureId(4)]);
+        let view = MetadataView::new();
+        machine::load(&*group.snapshot(), &view).expect("just written");
+        let set = view.generation_set(ID).expect("just written");
+        assert!(
+            set.desired_generations()
+                .iter()
+                .all(|it| it.rules == [1, 3]),
+            "{set:?}"
+        );
     }
 
     #[test]

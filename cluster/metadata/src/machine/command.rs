@@ -363,6 +363,13 @@ pub enum MetadataCommand {
         node: NodeId,
         location: ErasureLocation,
     },
+    /// Removes exclusions from the rules of a site's serving generation, after its partition has stored them as rows.
+    RetireExclusions {
+        site: SiteId,
+        /// The command is rejected unless these are the current rules.
+        before: Vec<u8>,
+        after: Vec<u8>,
+    },
 }
 
 impl MetadataCommand {
@@ -389,6 +396,7 @@ impl MetadataCommand {
                 | Self::RecordAllCleared { .. }
                 | Self::RecordErasedInPlace { .. }
                 | Self::ConfirmErasedInPlace { .. }
+                | Self::RetireExclusions { .. }
         )
     }
 
@@ -431,6 +439,7 @@ impl MetadataCommand {
             Self::ResetTime { .. } => Feature::TimeReset,
             Self::ResolveSharedErasure { .. } => Feature::SharedDeviceErasure,
             Self::RecordAllCleared { .. } => Feature::BatchedPurges,
+            Self::RetireExclusions { .. } => Feature::ExclusionRows,
             _ => return None,
         })
     }
@@ -488,6 +497,7 @@ impl MetadataCommand {
             | Self::Reprocess { .. }
             | Self::BeginErasure { .. }
             | Self::RecordErasedInPlace { .. }
+            | Self::RetireExclusions { .. }
             | Self::MoveGroup { .. } => false,
         }
     }
@@ -705,6 +715,9 @@ impl fmt::Display for MetadataCommand {
                 formatter,
                 "permanently switch site {site} to generation {generation}"
             ),
+            Self::RetireExclusions { site, .. } => {
+                write!(formatter, "retire exclusions of site {site}")
+            }
             Self::RecordAllCleared {
                 erasures,
                 node,

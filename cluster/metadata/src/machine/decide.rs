@@ -248,6 +248,11 @@ pub(crate) fn decide(
             node,
             location,
         } => rules.record_cleared(erasure, node, location),
+        MetadataCommand::RetireExclusions {
+            site,
+            before,
+            after,
+        } => rules.retire_exclusions(site, &before, after),
         MetadataCommand::RecordAllCleared {
             erasures,
             node,

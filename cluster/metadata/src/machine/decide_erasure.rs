@@ -216,6 +216,23 @@ impl CommandRules<'_> {
         })
     }
 
+    pub(crate) fn retire_exclusions(
+        &self,
+        site: SiteId,
+        before: &[u8],
+        after: Vec<u8>,
+    ) -> Result<Decision, MetadataError> {
+        let mut generation_set = self.generation_set(site)?;
+        if generation_set.serving.rules != before {
+            return Err(MetadataError::GenerationsChanged { site });
+        }
+        generation_set.serving.rules = after;
+        Decision::change(
+            CommandOutcome::Site(site),
+            Change::GenerationSet(Arc::new(generation_set)),
+        )
+    }
+
     /// Switches queries to the successor and discards the earlier generations.
     pub(crate) fn activate_erasure(
         &self,

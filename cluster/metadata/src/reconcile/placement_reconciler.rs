@@ -27,6 +27,8 @@ pub struct PlacementReconcilerOptions {
     /// The time for which the set of active nodes must be unchanged before groups move. Default 1 s, so that nodes that
     /// join together count as one change.
     pub stable_for: Duration,
+    /// The values to which the limits of the ring are raised.
+    pub limits: Limits,
 }
 
 impl Default for PlacementReconcilerOptions {
@@ -36,6 +38,7 @@ impl Default for PlacementReconcilerOptions {
             interval: Duration::from_secs(5),
             pause: Duration::from_millis(100),
             stable_for: Duration::from_secs(1),
+            limits: Limits::default(),
         }
     }
 }
@@ -174,19 +177,20 @@ impl PlacementReconciler {
         raised.await.map(drop)
     }
 
-    /// Raises the limits of a ring that an earlier version created to this version's defaults. No limit is ever
-    /// lowered.
+    /// Raises the limits of a ring that an earlier version or a lower setting created. No limit is ever lowered.
     async fn raise_limits(&self) -> Result<(), MetadataError> {
         let cluster = self.metadata.view().cluster();
         let Some(current) = cluster.map(|cluster| cluster.limits) else {
             return Ok(());
         };
-        let limits = current.raised_to(Limits::default());
+        let limits = current.raised_to(self.options.limits);
         if limits == current {
             return Ok(());
         }
         let command = MetadataCommand::SetLimits { limits };
-        let raised = self.metadata.execute(command, &self.actor, "newer version");
+        let raised = self
+            .metadata
+            .execute(command, &self.actor, "newer version or setting");
         raised.await.map(drop)
     }
 

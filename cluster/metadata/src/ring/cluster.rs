@@ -40,6 +40,20 @@ pub struct Limits {
 }
 
 impl Limits {
+    /// Returns the limits of a ring for this many sites.
+    #[must_use]
+    pub const fn for_sites(sites_max: u32) -> Self {
+        Self {
+            sites_max,
+            aliases_per_site_max: 16,
+            goals_per_site_max: 100,
+            // One read key and one write key per site, plus capacity to rotate them.
+            keys_max: sites_max.saturating_mul(5) / 2,
+            nodes_max: 256,
+            audit_records_max: 10_000,
+        }
+    }
+
     /// Returns these limits with each raised to at least its value in `minimum`.
     #[must_use]
     pub fn raised_to(self, minimum: Self) -> Self {
@@ -56,14 +70,6 @@ impl Limits {
 
 impl Default for Limits {
     fn default() -> Self {
-        Self {
-            sites_max: 1_000_000,
-            aliases_per_site_max: 16,
-            goals_per_site_max: 100,
-            // One read key and one write key per site, plus capacity to rotate them.
-            keys_max: 2_500_000,
-            nodes_max: 256,
-            audit_records_max: 10_000,
-        }
+        Self::for_sites(1_000_000)
     }
 }

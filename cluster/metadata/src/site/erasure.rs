@@ -172,6 +172,13 @@ impl Erasure {
         )
     }
 
+    /// Returns true if a generation has stopped counting the subject. A restore reopens such an erasure, but does not change this.
+    #[must_use]
+    pub const fn has_taken_effect(&self) -> bool {
+        matches!(self.stage, ErasureStage::Clearing | ErasureStage::Done(_))
+            || self.in_place.is_some()
+    }
+
     /// Returns true if the node has cleared the location.
     #[must_use]
     pub fn is_cleared(&self, node: NodeId, location: ErasureLocation) -> bool {

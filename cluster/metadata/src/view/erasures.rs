@@ -37,7 +37,7 @@ impl MetadataView {
 
     /// Inserts or replaces an erasure. Only one thread applies commands, so this read-modify-write cannot race.
     pub(crate) fn put_erasure(&self, erasure: Arc<Erasure>) {
-        let mut erasures = self.erasures();
+        let (mut erasures, site, is_open) = (self.erasures(), erasure.site, erasure.is_open());
         match erasures.binary_search_by_key(&erasure.id, |existing| existing.id) {
             Ok(position) => erasures
                 .splice(position..=position, [erasure])
@@ -45,6 +45,9 @@ impl MetadataView {
             Err(position) => erasures.insert(position, erasure),
         }
         self.tables().erasures.store(Arc::new(erasures));
+        if !is_open {
+            self.subscribers.site_changed(site);
+        }
     }
 
     pub(crate) fn remove_erasure(&self, id: ErasureId) {

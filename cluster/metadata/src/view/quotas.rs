@@ -1,9 +1,8 @@
 //! The effective quota and retention of a site, and the tenants that share its limits.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use parking_lot::Mutex;
 use ringtail_proto::{Feature, Quota, QuotaLimit, SiteId, Tenant};
 use serde_json::{Map, Value};
 
@@ -24,8 +23,6 @@ pub(super) struct ParsedQuotas {
     defaults: ArcSwap<Quota>,
     /// The quotas of the teams and sites that have a record of their own.
     own: Sharded<QuotaLevel, Arc<OwnQuota>>,
-    /// The levels in `own` whose quota limits the retention.
-    with_retention: Mutex<BTreeSet<QuotaLevel>>,
 }
 
 struct OwnQuota {
@@ -38,19 +35,10 @@ impl ParsedQuotas {
         Self {
             defaults: ArcSwap::default(),
             own: Sharded::new(),
-            with_retention: Mutex::default(),
         }
     }
 
     fn put(&self, level: QuotaLevel, quota: Option<OwnQuota>) {
-        if quota
-            .as_ref()
-            .is_some_and(|quota| quota.effective.retention_days > 0)
-        {
-            self.with_retention.lock().insert(level)
-        } else {
-            self.with_retention.lock().remove(&level)
-        };
         match quota {
             Some(quota) => self.own.insert(level, Arc::new(quota)),
             None => self.own.remove(&level),
@@ -178,6 +166,9 @@ impl MetadataView {
         levels
             .into_iter()
             .for_each(|level| self.refresh_quota(level));
+        if level == QuotaLevel::Ring {
+            self.subscribers.all_changed();
+        }
     }
 
     pub(super) fn refresh_quota(&self, level: QuotaLevel) {
@@ -186,6 +177,14 @@ impl MetadataView {
             overrides: stored.record.limits.0,
         });
         self.tables().quotas.put(level, own);
+        let sites = match level {
+            QuotaLevel::Site(site) => vec![site],
+            QuotaLevel::Team(team) => self.sites_of(Tenant::Team(team)),
+            QuotaLevel::Ring => Vec::new(),
+        };
+        sites
+            .into_iter()
+            .for_each(|site| self.subscribers.site_changed(site));
     }
 
     fn parse_quota(&self, level: QuotaLevel) -> Quota {
@@ -257,27 +256,19 @@ impl MetadataView {
         self.tables().retentions.values()
     }
 
-    /// Returns the sites with a limited retention, ordered by id. Other sites are only visited if the ring's defaults
-    /// limit the retention.
+    /// Returns the sites that have [`Self::truncation_days`], in arbitrary order.
     #[must_use]
-    pub fn sites_with_retention(&self) -> Vec<SiteId> {
-        let (tables, mut sites) = (self.tables(), Vec::new());
-        if self.quota(None).retention_days > 0 {
-            tables.sites.for_each(|site| sites.push(site.id));
+    pub fn sites_with_truncation(&self) -> Vec<SiteId> {
+        if self.has_feature(Feature::VisitRetention) {
+            self.tables()
+                .keeping_visits
+                .lock()
+                .iter()
+                .copied()
+                .collect()
         } else {
-            tables.retentions.for_each(|it| sites.push(it.site));
-            for level in tables.quotas.with_retention.lock().iter() {
-                match *level {
-                    QuotaLevel::Site(site) => sites.push(site),
-                    QuotaLevel::Team(team) => sites.extend(self.sites_of(Tenant::Team(team))),
-                    QuotaLevel::Ring => {}
-                }
-            }
+            self.tables().retentions.keys_where(|_| true)
         }
-        sites.sort_unstable();
-        sites.dedup();
-        sites.retain(|site| self.archive_days(*site).is_some());
-        sites
     }
 }
 
@@ -324,11 +315,10 @@ mod tests {
             [Some(site), Some(SiteId(8)), None].map(limits),
             [(3, 6), (5, 6), (5, 6)]
         );
-        assert_eq!(view.sites_with_retention(), [site]);
         assert_eq!(view.archive_days(site), Some(30));
         put(&view, 1, Some(site), json!({"keys": 4}));
         assert_eq!(limits(Some(site)), (4, 6));
-        assert!(view.tables().quotas.with_retention.lock().is_empty());
+        assert_eq!(view.archive_days(site), None);
         view.remove_cluster_record(1);
         assert_eq!(limits(Some(site)), (5, 6));
     }

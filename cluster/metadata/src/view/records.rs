@@ -29,6 +29,7 @@ impl MetadataView {
     pub(crate) fn put_records(&self, site: SiteId, records: SiteRecords) {
         self.refresh_config(site, &records);
         self.tables().records.insert(site, Arc::new(records));
+        self.subscribers.site_changed(site);
     }
 
     /// Replaces the site if its settings record has changed, so that readers need no second lookup.

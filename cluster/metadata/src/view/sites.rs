@@ -177,12 +177,14 @@ impl MetadataView {
         } else {
             awaiting.remove(&site.id);
         }
+        self.subscribers.site_changed(site.id);
     }
 
     pub(crate) fn remove_site(&self, site: SiteId) {
         let tables = self.tables();
         tables.generation_sets.remove(&site);
         tables.retentions.remove(&site);
+        tables.keeping_visits.lock().remove(&site);
         tables.deleted_sites.remove(&site);
         tables.records.remove(&site);
         tables.awaiting_settings.lock().remove(&site);
@@ -193,12 +195,13 @@ impl MetadataView {
             tables.domains.remove(domain);
         }
         tables.site_count.fetch_sub(1, Ordering::Relaxed);
+        self.subscribers.site_changed(site);
     }
 
     pub(crate) fn put_generation_set(&self, generation_set: Arc<SiteGenerationSet>) {
-        self.tables()
-            .generation_sets
-            .insert(generation_set.site, generation_set);
+        let site = generation_set.site;
+        self.tables().generation_sets.insert(site, generation_set);
+        self.subscribers.site_changed(site);
     }
 
     pub(crate) fn put_deleted_site(&self, site: SiteId, deleted: Option<Arc<DeletedSite>>) {
@@ -210,10 +213,16 @@ impl MetadataView {
     }
 
     pub(crate) fn put_retention(&self, retention: SiteRetention) {
-        let retentions = &self.tables().retentions;
+        let (tables, site) = (self.tables(), retention.site);
         match retention.archive_days {
-            0 => retentions.remove(&retention.site),
-            _ => retentions.insert(retention.site, retention),
+            0 => tables.retentions.remove(&site),
+            _ => tables.retentions.insert(site, retention),
         };
+        if self.keeps_visits(site) {
+            tables.keeping_visits.lock().insert(site);
+        } else {
+            tables.keeping_visits.lock().remove(&site);
+        }
+        self.subscribers.site_changed(site);
     }
 }

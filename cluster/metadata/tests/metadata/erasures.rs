@@ -343,6 +343,33 @@ fn one_command_clears_several_erasures_and_skips_unknown_and_unready_ones() {
 }
 
 #[test]
+fn exclusions_are_retired_only_from_the_current_rules() {
+    let mut replica = replica_at_level(17);
+    for command in [
+        erase(USER),
+        resolve(1, &[]),
+        begin(&[1], 0, None),
+        activate(1),
+    ] {
+        replica.run(command).unwrap();
+    }
+    let retire = |before: &[u8]| MetadataCommand::RetireExclusions {
+        site: SITE,
+        before: before.to_vec(),
+        after: b"retired".to_vec(),
+    };
+    assert_eq!(
+        replica.run(retire(b"outdated")),
+        Err(MetadataError::GenerationsChanged { site: SITE })
+    );
+    replica.run(retire(b"without")).unwrap();
+    assert_eq!(
+        replica.view().generation_set(SITE).unwrap().serving.rules,
+        b"retired"
+    );
+}
+
+#[test]
 fn erasure_completes_when_the_last_pending_node_leaves() {
     let mut replica = replica();
     join(&mut replica);

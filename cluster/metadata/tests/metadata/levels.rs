@@ -17,7 +17,7 @@ use serde::{
 };
 
 /// The released levels, with the hashes of their lists. Each list includes the unreleased levels before it.
-const RELEASED: [(u32, &str); 12] = [
+const RELEASED: [(u32, &str); 13] = [
     (4, "d9d537e38e83b561"),
     (6, "4f7b01387cdb2247"),
     (7, "1eb9c40db31caaeb"),
@@ -30,6 +30,7 @@ const RELEASED: [(u32, &str); 12] = [
     (14, "2b2125548b922ab3"),
     (15, "c8ba5ccdf6258ea0"),
     (16, "51fc225ba08cde35"),
+    (17, "f537ec2b4761fd93"),
 ];
 
 fn in_workspace(path: &str) -> PathBuf {

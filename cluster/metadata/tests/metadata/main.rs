@@ -19,6 +19,7 @@ mod replay;
 mod ring;
 mod ring_lifecycle;
 mod site_config;
+mod site_schedule;
 mod snapshot;
 mod steps;
 mod support;

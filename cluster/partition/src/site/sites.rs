@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use actix::{Actor, Addr, Context, Handler, MailboxError, Message, dev::channel};
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 use parking_lot::Mutex;
 use ringtail_checkpoint::StoreError;
-use ringtail_proto::{LogIndex, SiteGeneration};
+use ringtail_proto::{LogIndex, SiteGeneration, SiteId};
 
 use crate::{
     error::{PartitionError, SiteError},
@@ -25,6 +25,8 @@ const REPLACEMENTS_MAX: usize = 8;
 pub(crate) struct ActiveSites {
     partition: Arc<PartitionContext>,
     active: Mutex<HashMap<SiteGeneration, ActiveSite>>,
+    /// See [`Partitions::take_written_sites`](crate::Partitions::take_written_sites).
+    pub(crate) written: Mutex<HashSet<SiteId>>,
 }
 
 struct ActiveSite {
@@ -37,6 +39,7 @@ impl ActiveSites {
         Self {
             partition,
             active: Mutex::default(),
+            written: Mutex::default(),
         }
     }
 

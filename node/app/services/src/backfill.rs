@@ -14,7 +14,9 @@ use ringtail_analytics::{
     RowError, RuleSet, RuleSetError, StateError, has_capped_hours, has_unlisted_events,
 };
 use ringtail_checkpoint::{CheckpointStore, FreeSpace, SiteReader, StoreError};
-use ringtail_metadata::{Actor, Metadata, MetadataCommand, MetadataView, Site, SiteGenerationSet};
+use ringtail_metadata::{
+    Actor, Metadata, MetadataCommand, MetadataView, Site, SiteGenerationSet, SiteSchedule,
+};
 use ringtail_partition::Partitions;
 use ringtail_proto::{
     ErrorKind, Feature, HourStart, RowReadError, RowReader as _, SiteGeneration, SiteId, SiteRow,
@@ -29,8 +31,8 @@ pub(crate) use tracker::BackfillTracker;
 
 /// The interval between progress checks of the sites that need a backfill.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// The interval between searches for such sites. A search reads one row of every candidate site.
-const SEARCH_INTERVAL: Duration = Duration::from_secs(60);
+/// The shortest delay before a site that had no stored hours is examined again.
+const RECHECK_DELAY_MIN: Duration = Duration::from_secs(60);
 
 /// The background job that backfills the sites whose groups this node leads.
 pub(crate) struct BackfillJob {
@@ -64,28 +66,27 @@ enum SearchError {
 impl BackfillJob {
     /// Runs until aborted.
     pub(crate) async fn run(self: Arc<Self>) {
-        let mut searched = None::<Instant>;
-        let (mut led_before, mut keeps_many_values) = (BTreeSet::new(), false);
+        let (mut schedule, job_started) = (SiteSchedule::new(self.metadata.view()), Instant::now());
+        let mut keeps_many_values = false;
         loop {
             let started = Instant::now();
-            let mut led = self.partitions.hosted();
-            led.retain(|group| self.partitions.is_leader(*group));
-            // The last search skipped the groups whose leadership was gained since. At startup, that is all of them.
-            if !led.is_subset(&led_before) {
-                searched = None;
-            }
-            led_before = led;
+            let mut due = schedule.take_due(self.partitions.led(), job_started.elapsed());
+            due.retain(|site| schedule.is_responsible_for(*site));
             // The earlier searches did not look for capped hours.
             if !keeps_many_values && self.metadata.view().has_feature(Feature::ManyValues) {
-                (keeps_many_values, searched) = (true, None);
+                keeps_many_values = true;
                 self.complete.lock().clear();
             }
             // Older nodes do not support the rules that store individual events.
             if self.metadata.view().has_feature(Feature::EventLists) {
-                if searched.is_none_or(|searched| searched.elapsed() >= SEARCH_INTERVAL) {
-                    let backfill_job = Arc::clone(&self);
-                    let search = spawn_background(move || backfill_job.search());
-                    searched = search.await.is_ok().then(Instant::now);
+                if !due.is_empty() {
+                    let (backfill_job, sites) = (Arc::clone(&self), due.clone());
+                    let undecided = spawn_background(move || backfill_job.search(sites)).await;
+                    // Only events from before an upgrade can need a backfill, so the delay grows with the node's uptime.
+                    let now = job_started.elapsed();
+                    for site in undecided.unwrap_or(due) {
+                        schedule.schedule(site, now + now.max(RECHECK_DELAY_MIN));
+                    }
                 }
                 self.advance_all().await;
                 self.backfills.export_metrics();
@@ -95,26 +96,29 @@ impl BackfillJob {
         }
     }
 
-    /// Finds the sites that need a backfill.
-    fn search(&self) {
+    /// Records which of these sites need a backfill, and returns the sites to examine again.
+    fn search(&self, mut sites: Vec<SiteId>) -> Vec<SiteId> {
         let metadata_view = self.metadata.view();
         let mut complete = self.complete.lock();
-        for site in metadata_view.sites() {
-            let serving = metadata_view.serving(site.id);
-            if complete.contains(&serving) || !self.leads(site.id) {
-                continue;
+        sites.retain(|site| {
+            let serving = metadata_view.serving(*site);
+            if complete.contains(&serving) || metadata_view.site(*site).is_none() {
+                return false;
             }
             match self.needs_backfill(&metadata_view, serving) {
-                Ok(Some(true)) => self.backfills.add(site.id),
+                Ok(Some(true)) => self.backfills.add(*site),
                 Ok(Some(false)) => {
                     complete.insert(serving);
+                    return false;
                 }
                 Ok(None) => {}
                 Err(error) => {
-                    tracing::warn!(site = %site.domain, %error, "backfill: cannot check a site; will retry")
+                    tracing::warn!(%site, %error, "backfill: cannot check a site; will retry")
                 }
             }
-        }
+            true
+        });
+        sites
     }
 
     /// Returns whether the site's stored hours lack individual events or values, or `None` if the site has no data.

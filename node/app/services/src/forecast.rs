@@ -1,6 +1,6 @@
 //! Integration of forecasts, alerts and email reports: their configuration, data source and background job.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use ringtail_api_model::{
@@ -8,12 +8,13 @@ use ringtail_api_model::{
     StatsRequest, StatsResponse,
 };
 use ringtail_forecast::{
-    ForecastError, ForecastRequest, Forecaster, NotificationSender, RecipientPolicy, ReportSource,
-    SenderOptions,
+    ForecastError, ForecastRequest, Forecaster, NotificationSender, PartitionActivity,
+    RecipientPolicy, ReportSource, SenderOptions,
 };
 use ringtail_metadata::Site;
 use ringtail_notify::{NotificationTransport, NotifyError};
-use ringtail_proto::{ErrorKind, SiteId, Tenant, UnixMillis};
+use ringtail_partition::Partitions;
+use ringtail_proto::{ErrorKind, GroupId, SiteId, Tenant, UnixMillis};
 use ringtail_runtime::{Clock, JobRunner};
 
 use crate::{
@@ -42,8 +43,21 @@ struct ReportAdapter {
     clock: Arc<dyn Clock>,
 }
 
+/// Adapts the node's partitions to the interface of the forecast crate.
+struct PartitionAdapter(Arc<Partitions>);
+
+impl PartitionActivity for PartitionAdapter {
+    fn led_groups(&self) -> BTreeSet<GroupId> {
+        self.0.led()
+    }
+
+    fn take_written_sites(&self) -> Vec<SiteId> {
+        self.0.take_written_sites()
+    }
+}
+
 impl ForecastService {
-    /// Creates the service. Alerts are checked once per `interval`.
+    /// Creates the service. It looks for due alerts once per `interval`.
     pub fn new(post: NotificationTransport, interval: Duration) -> Self {
         Self {
             forecaster: Forecaster::default(),
@@ -73,6 +87,8 @@ impl ForecastService {
             NotificationSender::run(SenderOptions {
                 metadata: services.deps.metadata.clone(),
                 actor: services.deps.actor.clone(),
+                clock: Arc::clone(&services.deps.clock),
+                partitions: Arc::new(PartitionAdapter(Arc::clone(&services.deps.partitions))),
                 reports: report_adapter(&services.reports, &services.admin),
                 forecaster: self.forecaster.clone(),
                 recipients: Arc::new(services.accounts.clone()),

@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use ringtail_checkpoint::FreeSpace;
+use ringtail_metadata::SiteSchedule;
 use ringtail_runtime::JobRunner;
 use tokio::sync::Semaphore;
 
@@ -73,9 +74,11 @@ fn reprocess(services: &NodeServices) -> ReprocessService {
 
 fn advance_timezone_changes(jobs: &mut JobRunner, services: &NodeServices) {
     let (reprocess, actor) = (reprocess(services), services.deps.actor.clone());
+    let schedule = Arc::new(Mutex::new(SiteSchedule::new(reprocess.metadata.view())));
     jobs.every("time zone changes", TIMEZONE_CHANGES_INTERVAL, move || {
-        let (reprocess, actor) = (reprocess.clone(), actor.clone());
-        async move { reprocess.advance_timezone_changes(&actor).await }
+        let (reprocess, schedule, actor) =
+            (reprocess.clone(), Arc::clone(&schedule), actor.clone());
+        async move { reprocess.advance_timezone_changes(&schedule, &actor).await }
     });
 }
 

@@ -18,9 +18,9 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use ringtail_analytics::{DAY_MS, ExpiryBounds, SiteView};
+use ringtail_analytics::{DAY_MS, ExpiryBounds, HOUR_MS, SiteView};
 use ringtail_membership::is_clock_settled;
-use ringtail_metadata::{Metadata, MetadataView, Site};
+use ringtail_metadata::{Metadata, MetadataView, Site, SiteSchedule};
 use ringtail_partition::{Partitions, ViewAt};
 use ringtail_proto::{
     Feature, Generation, HourStart, SiteGeneration, SiteId, UnixMillis,
@@ -35,8 +35,8 @@ use crate::{
 
 /// The interval between searches for sites that are due.
 const ROUND_INTERVAL: Duration = Duration::from_secs(2);
-/// The interval between checks of a site whose retention and generations have not changed.
-const CHECK_INTERVAL: Duration = Duration::from_secs(3_600);
+/// The interval between checks of a site that waits for an import or for a reliable clock.
+const WAIT_INTERVAL: Duration = Duration::from_secs(3_600);
 /// The delay after a check that failed or had to wait for a generation.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// The maximum number of checks for which a site's first expiry waits for imports.
@@ -54,6 +54,16 @@ struct ExpiredSite {
 }
 
 impl ExpiredSites {
+    /// Returns the sites that match.
+    pub(crate) fn sites(&self, matches: impl Fn(SiteId) -> bool) -> Vec<SiteId> {
+        self.0
+            .lock()
+            .keys()
+            .copied()
+            .filter(|site| matches(*site))
+            .collect()
+    }
+
     /// Returns the time before which the archive may remove a site's events, or `None` if it must keep all of them.
     pub(crate) fn deleted_before(&self, site: SiteId, view: &MetadataView) -> Option<UnixMillis> {
         let expired = self.0.lock().get(&site).copied()?;
@@ -114,45 +124,48 @@ impl RetentionJob {
     /// Runs until aborted.
     pub(crate) async fn run(self) {
         let mut ticks = self.clock.job_timer("retention", ROUND_INTERVAL);
-        let mut checks = BTreeMap::new();
+        let (mut schedule, mut checks) = (SiteSchedule::new(self.metadata.view()), BTreeMap::new());
         loop {
             ticks.tick().await;
-            checks = self.round(checks).await;
+            for site in schedule.take_due(self.partitions.led(), self.clock.elapsed()) {
+                if let Some(check) = self.check_if_due(site, checks.remove(&site)).await {
+                    schedule.schedule(site, check.due);
+                    checks.insert(site, check);
+                    continue;
+                }
+                self.archive_service.expired_sites.0.lock().remove(&site);
+                // The schedule does not notice a leadership that is lost and regained within one round.
+                if schedule.is_responsible_for(site)
+                    && self.metadata.view().site(site).is_some()
+                    && self.metadata.view().expiry_days(site).is_some()
+                {
+                    schedule.schedule(site, self.clock.elapsed());
+                }
+            }
         }
     }
 
-    /// Checks the sites that are due, and returns the schedule of all sites that this node is responsible for.
-    async fn round(
-        &self,
-        mut previous: BTreeMap<SiteId, SiteCheck>,
-    ) -> BTreeMap<SiteId, SiteCheck> {
-        let mut checks = BTreeMap::new();
-        for id in self.metadata.view().sites_with_retention() {
-            let (Some(site), Some(policy)) = (self.metadata.view().site(id), self.policy(id))
-            else {
-                continue;
-            };
-            let known = previous.remove(&id).filter(|check| check.policy == policy);
-            let mut check = known.unwrap_or(SiteCheck {
+    /// Checks a site if its time has come or its policy has changed. Returns `None` if it has no policy on this node.
+    async fn check_if_due(&self, id: SiteId, previous: Option<SiteCheck>) -> Option<SiteCheck> {
+        let (policy, site) = (self.policy(id)?, self.metadata.view().site(id)?);
+        let mut check = previous
+            .filter(|check| check.policy == policy)
+            .unwrap_or(SiteCheck {
                 policy,
                 due: self.clock.elapsed(),
                 imports: None,
                 import_waits: 0,
                 bounds: ExpiryBounds::NONE,
             });
-            if check.due <= self.clock.elapsed() {
-                let delay = self.check(&site, &mut check).await.unwrap_or_else(|error| {
-                    metrics::counter!("ringtail_retention_failures_total").increment(1);
-                    tracing::warn!(site = %id, %error, "retention: a step failed and will be retried");
-                    RETRY_INTERVAL
-                });
-                check.due = self.clock.elapsed() + delay;
-            }
-            checks.insert(id, check);
+        if check.due <= self.clock.elapsed() {
+            let delay = self.check(&site, &mut check).await.unwrap_or_else(|error| {
+                metrics::counter!("ringtail_retention_failures_total").increment(1);
+                tracing::warn!(site = %id, %error, "retention: a step failed and will be retried");
+                RETRY_INTERVAL
+            });
+            check.due = self.clock.elapsed() + delay;
         }
-        let mut expired_sites = self.archive_service.expired_sites.0.lock();
-        expired_sites.retain(|site, _| checks.contains_key(site));
-        checks
+        Some(check)
     }
 
     /// Returns a site's policy, or `None` if its visits do not expire or this node does not lead its group.
@@ -178,14 +191,23 @@ impl RetentionJob {
         // This follows the reading, which may be the one that confirms a jump.
         if !is_clock_settled(&*self.clock) {
             tracing::debug!(site = %site.id, "retention: waiting after a jump of the clock");
-            return Ok(CHECK_INTERVAL);
+            return Ok(WAIT_INTERVAL);
         }
         let view = self.serving_view(site.id).await?.view;
         // A new site stays open for imports of its history until it has something to expire.
         let first_ms = view.first_hour().map_or(i64::MAX, |hour| hour.0);
-        let is_due = first_ms.min(site.created.0) < view.zone().day_of(before).0;
-        if check.awaits_imports(&view) || !is_due && view.expiry() == ExpiryBounds::NONE {
-            return Ok(CHECK_INTERVAL);
+        let first_kept_day = view.zone().day_of(before);
+        let is_due = first_ms.min(site.created.0) < first_kept_day.0;
+        // A day has 23 to 25 hours.
+        let next_day = view
+            .zone()
+            .day_of(UnixMillis(first_kept_day.0 + DAY_MS + 2 * HOUR_MS));
+        let until_next_day = Duration::from_millis(next_day.0.abs_diff(before.0));
+        if check.awaits_imports(&view) {
+            return Ok(WAIT_INTERVAL);
+        }
+        if !is_due && view.expiry() == ExpiryBounds::NONE {
+            return Ok(until_next_day);
         }
         let Some(bounds) = self.expire(site, policy, before).await? else {
             return Ok(RETRY_INTERVAL);
@@ -203,7 +225,7 @@ impl RetentionJob {
             self.end_truncation(site).await?;
             check.bounds = bounds;
         }
-        Ok(CHECK_INTERVAL)
+        Ok(until_next_day)
     }
 
     /// Returns true if all replicas have all of the site's generations, and those have the same time zone. They all

@@ -84,9 +84,9 @@ pub use rows::{
 };
 pub use rule_file::{RuleFile, RuleFileError};
 pub use rules::{
-    BotRules, ChannelRule, CompiledRules, DefaultAction, Exclusion, ExclusionFilter,
+    BotRules, ChannelRule, CompiledRules, DefaultAction, Exclusion, ExclusionFilter, ExclusionKey,
     ExclusionSubject, FirstCopies, GenerationState, GoalRule, PageRewrite, Pattern,
-    RewrittenEvents, RuleSet, RuleSetError, SettingsRules, ZoneRule,
+    RewrittenEvents, RuleSet, RuleSetError, SettingsRules, ZoneRule, stored_visitors_of,
 };
 pub use settings::AppliedSettings;
 pub use state::{

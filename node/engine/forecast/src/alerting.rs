@@ -1,21 +1,23 @@
 //! Decides when an alert fires and resolves, and builds its notifications.
 
 mod incident;
+mod silence;
 
 use async_trait::async_trait;
 use jiff::{SignedDuration, Timestamp, civil::DateTime};
-use ringtail_api_model::{
-    DateRangeSpec, Metric, StatsDimension, StatsFilter, StatsRequest, StatsResponse,
-};
+use ringtail_api_model::{DateRangeSpec, Metric, StatsFilter};
 use ringtail_metadata::{Alert, Interval, Notice, Outbox, Stored, Trigger};
 use ringtail_notify::{Email, EmailBlock, EmailLine, sanitize};
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use self::incident::Incident;
+use self::{
+    incident::Incident,
+    silence::{evaluate_silence, next_silence_check},
+};
 use crate::{
-    ForecastError, Forecaster, Notification, ReportSource,
+    ForecastError, Forecaster, NextCheck, Notification, ReportSource,
     forecaster::{ForecastQuery, with_timeout},
     format,
     grid::Grid,
@@ -28,8 +30,6 @@ use crate::{
 const GRACE: SignedDuration = SignedDuration::from_mins(15);
 /// After the sender was paused, buckets older than this are not evaluated.
 const CATCH_UP_DAYS: i64 = 2;
-/// A site without events for this long does not trigger a silence alert.
-const SILENCE_LOOKBACK: SignedDuration = SignedDuration::from_hours(30 * 24);
 
 /// The content of an alert's notice. Webhooks receive everything except `internal`.
 #[derive(Serialize, Deserialize)]
@@ -77,6 +77,21 @@ impl Notification for Alert {
             }
             Trigger::Silence => evaluate_silence(self, source, outbox).await,
         }
+    }
+
+    async fn next_check(
+        &self,
+        source: &ReportSource,
+        outbox: &Outbox,
+    ) -> Result<NextCheck, ForecastError> {
+        if self.on == Trigger::Silence {
+            return next_silence_check(self, source, outbox).await;
+        }
+        let (grid, Some(covered)) = (Grid(self.interval), outbox.covered_until) else {
+            return Ok(NextCheck::At(source.now));
+        };
+        let end = source.instant(grid.shift(grid.floor(covered), 1))?;
+        Ok(NextCheck::At(end.checked_add(GRACE)?))
     }
 
     fn skip(&self, source: &ReportSource, outbox: &mut Outbox) -> Result<(), ForecastError> {
@@ -287,82 +302,6 @@ async fn evaluate_buckets(
         ));
     }
     Ok(None)
-}
-
-/// Detects the start and the end of a period without events.
-async fn evaluate_silence(
-    alert: &Alert,
-    source: &ReportSource,
-    outbox: &mut Outbox,
-) -> Result<Finding, ForecastError> {
-    let (measure, hours) = (measure(alert)?, Grid(Interval::Hour));
-    let since = source
-        .now
-        .checked_sub(SignedDuration::from_mins(alert.silence_minutes.into()))?;
-    let query = source.query(
-        &[Metric::Events],
-        DateRangeSpec::between([since, source.now]),
-    );
-    let report = source.run_query(query.filtered(&measure.filters)).await?;
-    require_fresh(report.meta.is_fresh)?;
-    let is_silent = report.results.iter().all(|row| row.count(0) == 0);
-    if !is_silent || outbox.is_firing {
-        outbox.problem = None;
-    }
-    let this_hour = hours.floor(source.local(source.now));
-    // While the 30-day lookback finds no events, repeat it only once per hour.
-    let lookback_was_empty = outbox.problem.is_some() && outbox.covered_until == Some(this_hour);
-    if is_silent == outbox.is_firing || lookback_was_empty {
-        return Ok(None);
-    }
-    let filter_suffix = if alert.filters.is_empty() {
-        ""
-    } else {
-        " matching the alert's filters"
-    };
-    let reason = if is_silent {
-        let history = events_by_hour(alert, source).await?;
-        require_fresh(history.meta.is_fresh)?;
-        let Some(last) = history.results.iter().find(|row| row.count(0) > 0) else {
-            // Late events appear within seconds, so the lookback must not pause for them.
-            outbox.covered_until = (history.meta.pending_late == 0).then_some(this_hour);
-            outbox.problem = Some(
-                "no events were received in the last 30 days, so the alert cannot fire".to_owned(),
-            );
-            return Ok(None);
-        };
-        format!(
-            "No events{filter_suffix} have been received for at least {} minutes. The last hour with an event \
-             was {}.",
-            alert.silence_minutes,
-            format::time(hours, last.label().parse()?)
-        )
-    } else {
-        format!("The alert has ended. Events{filter_suffix} are being received again.")
-    };
-    (outbox.is_firing, outbox.problem) = (is_silent, None);
-    Ok(finding(alert, &measure, outbox, (None, None), reason))
-}
-
-/// Returns the events in each hour of the lookback, the latest first.
-async fn events_by_hour(
-    alert: &Alert,
-    source: &ReportSource,
-) -> Result<StatsResponse, ForecastError> {
-    let days =
-        [source.now.checked_sub(SILENCE_LOOKBACK)?, source.now].map(|at| source.local(at).date());
-    let (hour, filters) = (
-        StatsDimension::Hour,
-        StatsFilter::from_stored(&alert.filters),
-    );
-    let query = |days| StatsRequest {
-        order_by: Some(vec![(hour.into(), "desc".to_owned())]),
-        ..source
-            .query(&[Metric::Events], days)
-            .by(hour)
-            .filtered(&filters)
-    };
-    Ok(source.run_history_query(days, query).await?.0)
 }
 
 /// Fails for a stale report, in which missing events would look like a drop.

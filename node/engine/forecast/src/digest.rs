@@ -12,7 +12,7 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use crate::{
-    ForecastError, Forecaster, Notification, ReportSource,
+    ForecastError, Forecaster, NextCheck, Notification, ReportSource,
     explain::change_blocks,
     forecaster::{ForecastQuery, with_timeout},
     grid::Grid,
@@ -64,6 +64,15 @@ impl Notification for MailedReport {
         }
         outbox.covered_until = Some(period.end());
         Ok(Some((period.name(), json!(period))))
+    }
+
+    async fn next_check(
+        &self,
+        source: &ReportSource,
+        _: &Outbox,
+    ) -> Result<NextCheck, ForecastError> {
+        let period = ReportPeriod::due(self.every, source.local(source.now));
+        Ok(NextCheck::At(source.instant(period.next_due())?))
     }
 
     fn skip(&self, source: &ReportSource, outbox: &mut Outbox) -> Result<(), ForecastError> {

@@ -24,6 +24,13 @@ impl ReportPeriod {
         Self::containing(every, now.saturating_sub(SEND_HOUR.hours()).date()).previous()
     }
 
+    /// Returns the time at which the report of the following period is due.
+    pub(crate) fn next_due(self) -> DateTime {
+        Self::containing(self.every, self.end().date())
+            .end()
+            .saturating_add(SEND_HOUR.hours())
+    }
+
     pub(crate) fn previous(self) -> Self {
         Self::containing(self.every, self.first.saturating_sub(1.day()))
     }
@@ -72,11 +79,11 @@ mod tests {
             (Period::Month, "2027-01-01 07:00", "December 2026"),
             (Period::Month, "2028-03-31 12:00", "February 2028"),
         ] {
-            assert_eq!(
-                ReportPeriod::due(every, now.parse().unwrap()).name(),
-                expected,
-                "{now}"
-            );
+            let period = ReportPeriod::due(every, now.parse().unwrap());
+            assert_eq!(period.name(), expected, "{now}");
+            let next = period.next_due();
+            assert_eq!(ReportPeriod::due(every, next - 1.second()), period);
+            assert_eq!(ReportPeriod::due(every, next).previous(), period);
         }
     }
 }

@@ -74,6 +74,11 @@ impl ReportSource {
         self.zone.to_datetime(at)
     }
 
+    /// Returns the instant of a local time. A repeated time yields its first instant.
+    pub(crate) fn instant(&self, local: DateTime) -> Result<Timestamp, ForecastError> {
+        Ok(self.zone.to_timestamp(local)?)
+    }
+
     /// Runs the query for a range of days. If it needs visits that the site's retention has deleted, the expired days
     /// are left out. Returns the report and its first day.
     pub(crate) async fn run_history_query(

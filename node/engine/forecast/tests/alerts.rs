@@ -15,7 +15,7 @@ use ringtail_api_model::{
     StatsQueryEcho, StatsRequest, StatsResponse,
 };
 use ringtail_forecast::{
-    ForecastError, Forecaster, Notification as _, ReportProvider, ReportSource,
+    ForecastError, Forecaster, NextCheck, Notification as _, ReportProvider, ReportSource,
 };
 use ringtail_metadata::{Alert, Notice, Outbox, Site, SiteOptions};
 use ringtail_proto::{Tenant, UnixMillis};
@@ -324,5 +324,55 @@ async fn revenue_alert_names_the_currencies_that_it_leaves_out() {
         assert!(reason.ends_with("Amounts in USD are left out."), "{reason}");
         let problem = outbox.problem.as_deref();
         assert_eq!(problem.and_then(|it| it.split(';').next()), expected);
+    }
+}
+
+#[tokio::test]
+async fn an_alert_is_due_exactly_when_its_next_bucket_can_be_evaluated() {
+    // Berlin's clocks go forward on 30 March and back on 26 October.
+    let site = Arc::new(Site {
+        timezone: "Europe/Berlin".into(),
+        ..Site::clone(&site())
+    });
+    let source_at = |now| {
+        let reports: Arc<dyn ReportProvider> = Arc::new(Traffic {
+            now,
+            factor: |_| 1.0,
+            pending_late: 0,
+        });
+        ReportSource::new(&reports, Arc::clone(&site)).unwrap()
+    };
+    for (interval, start) in [
+        ("hour", "03-29T22"),
+        ("hour", "10-25T22"),
+        ("day", "03-28T12"),
+        ("day", "10-24T12"),
+    ] {
+        let alert: Alert =
+            serde_json::from_value(json!({"name": "Fewer", "on": "drop", "interval": interval}))
+                .unwrap();
+        let covered_at = |now| {
+            let mut outbox = Outbox::default();
+            alert.skip(&source_at(now), &mut outbox).unwrap();
+            outbox
+        };
+        let mut now: Timestamp = format!("2025-{start}:40:00Z").parse().unwrap();
+        for _ in 0..6 {
+            let outbox = covered_at(now);
+            let NextCheck::At(due) = alert.next_check(&source_at(now), &outbox).await.unwrap()
+            else {
+                panic!("the alert waits for an event");
+            };
+            assert_eq!(
+                covered_at(due - SignedDuration::from_secs(1)),
+                outbox,
+                "{now}"
+            );
+            assert!(
+                covered_at(due).covered_until > outbox.covered_until,
+                "{now}"
+            );
+            now = due;
+        }
     }
 }

@@ -64,7 +64,7 @@ pub struct QuotaLimits {
     /// The size of teams' segments, funnels, annotations, links, alerts and settings, beyond which they cannot add or replace records; 8 MiB by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub record_bytes: Option<u64>,
-    /// Attempts to deliver an email or a webhook per hour; 300 by default. Further ones wait.
+    /// Attempts to deliver an email or a webhook per hour and node; 300 by default. Further ones wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub notifications_per_hour: Option<u32>,
 }

@@ -314,6 +314,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "Rows written to the mirror.",
     ),
     (
+        "ringtail_notice_checks_total",
+        "Checks of the alerts and email reports of one site.",
+    ),
+    (
         "ringtail_notice_deliveries_total",
         "Attempts to deliver alerts and email reports, by transport and outcome: sent, retried or permanently \
          failed.",

@@ -126,7 +126,7 @@ fn changes(log: &[TestEntry]) -> Value {
                     Some(Change::ImportFinished(_)) => "import_finished",
                     Some(Change::ImportedTotals(_) | Change::RemoveTotals(_)) => "totals",
                     Some(Change::Expiry(_)) => "expiry",
-                    Some(Change::Erasure(_)) => "erasure",
+                    Some(Change::Erasure(_) | Change::StoreExclusions(_)) => "erasure",
                     None => "other",
                 };
                 *kinds.entry(kind).or_default() += 1;

@@ -77,6 +77,7 @@ fn any_key() -> impl Strategy<Value = GroupKey> {
         any::<u64>().prop_map(SiteRow::Visitor),
         any::<u64>().prop_map(SiteRow::Summaries),
         any::<u64>().prop_map(SiteRow::Buyer),
+        any::<u64>().prop_map(SiteRow::Exclusions),
         any::<u64>().prop_map(SiteRow::ExpiredOrder),
         any::<(u64, u64)>().prop_map(|(id, number)| SiteRow::LinkIndex(id, number)),
         hour().prop_map(SiteRow::ExpiredSales),

@@ -226,3 +226,26 @@ async fn erasure_keeps_expired_totals_and_continues_while_a_node_is_down() {
         assert_eq!(hashes(node, &token).await, first_hashes);
     }
 }
+
+#[tokio::test]
+async fn each_further_day_expires_when_its_time_has_come() {
+    let (node, token) = start(Host::InProcess).await;
+    add_site(&node, SITE).await;
+    import(&node, &[20, 9, 2]);
+    wait_for_rows(&node, &token, 3).await;
+    cli(&node, &["site", "set", SITE, "--archive-days", "12"]);
+    wait_for_rows(&node, &token, 2).await;
+    let expired_before = async || {
+        let query = json!({"site_id": SITE, "date_range": "all", "metrics": ["events"]});
+        let report = node.admin(Method::POST, "/api/v2/query", query).await;
+        report["meta"]["expired_before"]
+            .as_str()
+            .unwrap()
+            .parse::<Timestamp>()
+            .unwrap()
+    };
+    let before = expired_before().await;
+    node.advance(std::time::Duration::from_hours(24)).await;
+    node.run_job("retention").await;
+    assert!(expired_before().await >= before + SignedDuration::from_hours(24));
+}

@@ -1,6 +1,9 @@
 //! Tests of alerts delivered to a webhook.
 
-use anyhow::ensure;
+use std::{cell::Cell, collections::BTreeSet, time::Duration};
+
+use anyhow::{Context as _, ensure};
+use futures::future::join_all;
 use reqwest::{Method, StatusCode};
 use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
@@ -16,6 +19,8 @@ use crate::support::{
     ring::{is_converged, send_to, wait_for_ring},
     wait_for,
 };
+
+const CHECKS: &str = "ringtail_notice_checks_total";
 
 /// Returns a silence alert. It fires at once because the shop's last event was yesterday.
 pub(super) fn silence(name: &str, webhook: &str) -> Value {
@@ -208,6 +213,115 @@ async fn silence_alert_is_retried_can_be_muted_and_ends_with_an_event() {
     }
 }
 
+/// Waits for the next check of an alert, and returns the index of the node that has made it.
+async fn sending_node(nodes: &[TestNode]) -> usize {
+    let checks = || join_all(nodes.iter().map(|node| node.prometheus_value(CHECKS)));
+    let before = checks().await;
+    wait_for(async || {
+        let after = checks().await;
+        before
+            .iter()
+            .zip(after)
+            .position(|(before, after)| after > *before)
+            .context("no node checks the alert")
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn waiting_alerts_are_not_checked_and_each_leader_checks_its_own_sites() {
+    let (first, hook) = (
+        TestNode::start_on(Host::Process, &FAST_ALERTS),
+        WebhookServer::start(200).await,
+    );
+    let token = first.token();
+    let mut nodes = vec![
+        first.start_joining_with(&FAST_ALERTS),
+        first.start_joining_with(&FAST_ALERTS),
+    ];
+    nodes.insert(0, first);
+    wait_for_ring(&nodes[0], &token, "balanced", |ring| {
+        let partitions = ring["groups"].as_array().into_iter().flatten().skip(1);
+        let leaders = BTreeSet::from_iter(partitions.map(|group| group["leader"].as_u64()));
+        is_converged(ring, 3) && leaders.len() > 1
+    })
+    .await;
+    // Half of the alerts are quiet, and the others wait for their site's first event.
+    for number in 0..24 {
+        let site = format!("s{number}.test");
+        nodes[0]
+            .admin(Method::POST, "/api/v1/sites", json!({"domain": site}))
+            .await;
+        if number % 2 == 0 {
+            send_to(&nodes[0], &token, &site, number).await;
+        }
+        nodes[0]
+            .admin(
+                Method::POST,
+                &format!("/api/v1/sites/{site}/alerts"),
+                silence("Quiet", &hook.url()),
+            )
+            .await;
+    }
+    Shop::recent(1, 60.0).import_into(&nodes[0]).await;
+    let checks = || join_all(nodes.iter().map(|node| node.prometheus_value(CHECKS)));
+    let witnesses = Cell::new(0);
+    wait_for(async || {
+        let before: u64 = checks().await.iter().sum();
+        wait_for_next_round(
+            &nodes[0],
+            &token,
+            &format!("Witness {}", witnesses.replace(witnesses.get() + 1)),
+        )
+        .await;
+        let after = checks().await;
+        ensure!(
+            after.iter().filter(|checks| **checks > 0).count() > 1,
+            "{after:?}"
+        );
+        ensure!(
+            before >= 24 && after.iter().sum::<u64>() - before < 6,
+            "{before}, then {after:?}"
+        );
+        Ok(())
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_silence_alert_fires_when_its_time_has_passed_and_ends_with_the_next_event() {
+    let (node, mut hook) = (
+        TestNode::start_on(Host::InProcess, &FAST_ALERTS),
+        WebhookServer::start(200).await,
+    );
+    let token = node.token();
+    node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
+        .await;
+    // The last event is located by minute for the first alert, and by hour for the second.
+    for (number, minutes) in [(1, 30), (3, 600)] {
+        send_to(&node, &token, SITE, number).await;
+        let alert = with_fields(
+            silence("Quiet", &hook.url()),
+            json!({"silence_minutes": minutes}),
+        );
+        let id = node.admin(Method::POST, ALERTS, alert).await["id"].to_string();
+        node.run_job("notices").await;
+        node.advance(Duration::from_mins(minutes - 5)).await;
+        node.run_job("notices").await;
+        let alert = wait_for_record(&node, &token, ALERTS, "Quiet", |_| true).await;
+        assert_eq!(alert["state"], "ok", "{alert}");
+        node.advance(Duration::from_mins(7)).await;
+        assert_eq!(hook.inbox.next().await["is_firing"], true);
+        wait_for_record(&node, &token, ALERTS, "Quiet", has_sent).await;
+        node.advance(Duration::from_hours(2)).await;
+        node.run_job("notices").await;
+        send_to(&node, &token, SITE, number + 1).await;
+        assert_eq!(hook.inbox.next().await["is_firing"], false);
+        node.send(Method::DELETE, &format!("{ALERTS}/{id}"), Some(&token), "")
+            .await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn another_node_continues_delivery_after_the_sender_dies() {
     let (first, mut hook) = (
@@ -230,9 +344,8 @@ async fn another_node_continues_delivery_after_the_sender_dies() {
         delivery(alert)["error"].is_string()
     })
     .await;
-    let ring = wait_for_ring(&nodes[0], &token, "settled", |ring| is_converged(ring, 3)).await;
-    let leader = ring["groups"][0]["leader"].as_u64().unwrap();
-    nodes.remove(leader as usize - 1).kill();
+    let sender = sending_node(&nodes).await;
+    nodes.remove(sender).kill();
 
     // Wait until another node records a failed attempt, then let the receiver recover.
     let before = wait_for_record(&nodes[0], &token, ALERTS, "Quiet", |_| true).await;

@@ -249,3 +249,20 @@ async fn events_are_limited_per_second_and_per_month() {
         );
     }
 }
+
+#[tokio::test]
+async fn the_operator_can_raise_the_limit_of_sites() {
+    let node = crate::support::TestNode::in_process_with(&[("RINGTAIL_SITES_MAX", "4000000")]);
+    crate::support::wait_for(async || {
+        let audit = node
+            .admin(Method::GET, "/api/v1/audit", Value::Null)
+            .await
+            .to_string();
+        anyhow::ensure!(
+            audit.contains("sites_max: 4000000") && audit.contains("keys_max: 10000000"),
+            "{audit}"
+        );
+        Ok(())
+    })
+    .await;
+}

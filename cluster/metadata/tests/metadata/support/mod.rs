@@ -166,9 +166,15 @@ impl Replica {
             view.replicas_max(),
             view.feature_gate(),
             view.feature_level(),
-            view.sites_with_retention()
-                .into_iter()
-                .map(|site| (site, view.archive_days(site), view.keeps_visits(site)))
+            view.sites()
+                .iter()
+                .map(|site| site.id)
+                .map(|site| (
+                    site,
+                    view.archive_days(site),
+                    view.keeps_visits(site),
+                    view.sites_with_truncation().contains(&site)
+                ))
                 .collect::<Vec<_>>(),
         )
     }

@@ -2,26 +2,60 @@
 
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use ringtail_history::{DesiredGeneration, DesiredGenerations, DesiredSiteState};
-use ringtail_metadata::{Erasure, ErasureSubject, MetadataView, SiteGenerationSet};
+use ringtail_metadata::{Erasure, ErasureSubject, MetadataView, SiteGenerationSet, SiteSchedule};
+use ringtail_partition::Partitions;
 use ringtail_proto::{Generation, SiteGeneration, SiteId};
 
 /// Derives the desired generations from the metadata.
 pub(super) struct MetadataGenerations {
-    pub(super) metadata_view: Arc<MetadataView>,
+    metadata_view: Arc<MetadataView>,
+    partitions: Arc<Partitions>,
+    schedule: Mutex<SiteSchedule>,
+}
+
+impl MetadataGenerations {
+    pub(super) fn new(metadata_view: Arc<MetadataView>, partitions: Arc<Partitions>) -> Self {
+        let schedule = Mutex::new(SiteSchedule::new(Arc::clone(&metadata_view)));
+        Self {
+            metadata_view,
+            partitions,
+            schedule,
+        }
+    }
+
+    /// Returns true unless the site's partition is known to have exactly its desired generations. A new leader may not have applied
+    /// the beginning of the last one yet.
+    fn may_differ(&self, site: SiteId) -> bool {
+        self.metadata_view.generation_set(site).is_some_and(|set| {
+            let desired = set.desired_generations().into_iter();
+            let desired = desired
+                .map(|record| Generation(record.generation))
+                .collect();
+            !self
+                .partitions
+                .generations(site)
+                .is_ok_and(|present| present.last.0 >= set.last && present.live == desired)
+        })
+    }
 }
 
 impl DesiredGenerations for MetadataGenerations {
     fn sites(&self) -> Vec<SiteId> {
-        let generation_sets = self.metadata_view.generation_sets();
-        let deleted = self.metadata_view.erasures();
-        let deleted = deleted.iter().filter(|erasure| is_deletion(erasure));
-        let generation_sets = generation_sets
-            .iter()
-            .map(|generation_set| generation_set.site);
-        generation_sets
-            .chain(deleted.map(|erasure| erasure.site))
-            .collect()
+        let led = self.partitions.led();
+        let mut sites = self
+            .schedule
+            .lock()
+            .unfinished(led, |site| self.may_differ(site));
+        let erasures = self.metadata_view.erasures();
+        sites.extend(
+            erasures
+                .iter()
+                .filter(|erasure| is_deletion(erasure))
+                .map(|erasure| erasure.site),
+        );
+        sites
     }
 
     fn for_site(&self, site: SiteId) -> Option<DesiredSiteState> {

@@ -21,8 +21,11 @@ pub(super) struct MetadataRemovals {
 impl RemovalSource for MetadataRemovals {
     fn for_group(&self, is_in_group: &dyn Fn(SiteId) -> bool, now: UnixMillis) -> Vec<Removal> {
         let mut sites: BTreeMap<SiteId, Vec<Arc<Erasure>>> = BTreeMap::new();
-        let limited = self.metadata_view.sites_with_retention().into_iter();
-        for site in limited.filter(|site| is_in_group(*site)) {
+        let truncated = self.metadata_view.sites_with_truncation().into_iter();
+        for site in truncated
+            .filter(|site| is_in_group(*site))
+            .chain(self.expired_sites.sites(is_in_group))
+        {
             sites.entry(site).or_default();
         }
         for erasure in self.metadata_view.erasures() {

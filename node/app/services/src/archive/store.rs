@@ -241,7 +241,10 @@ impl ArchiveService {
         peers: &Peers,
     ) {
         let metadata_view = metadata.view();
-        let desired: Arc<dyn DesiredGenerations> = Arc::new(MetadataGenerations { metadata_view });
+        let desired: Arc<dyn DesiredGenerations> = Arc::new(MetadataGenerations::new(
+            metadata_view,
+            Arc::clone(partitions),
+        ));
         let options = self.history.clone();
         let reconciler = GenerationReconciler::new(
             Arc::clone(partitions),

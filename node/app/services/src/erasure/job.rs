@@ -11,6 +11,7 @@ mod order_copies;
 mod other_ids;
 mod purge;
 mod purge_schedule;
+mod retirement;
 mod shared_devices;
 
 use std::{
@@ -129,7 +130,11 @@ pub(crate) enum ErasureError {
 impl ErasureJob {
     /// Runs until aborted. Coordination and purging run concurrently, so a long search does not delay other erasures.
     pub(crate) async fn run(self: Arc<Self>) {
-        tokio::join!(self.run_coordinator(), self.run_purger());
+        tokio::join!(
+            self.run_coordinator(),
+            self.run_purger(),
+            self.run_retirement()
+        );
     }
 
     async fn run_coordinator(self: &Arc<Self>) {

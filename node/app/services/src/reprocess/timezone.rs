@@ -3,8 +3,9 @@
 //! Stored hours and days depend on the zone, so a site with events changes it through a new generation. The site's own
 //! zone, which the dashboard, salts, forecasts and SQL use, follows that of its serving generation.
 
+use parking_lot::Mutex;
 use ringtail_api_model::{DateRangeSpec, Metric, StatsRequest, StatsResponse};
-use ringtail_metadata::{Actor, MetadataCommand, Site, SiteGenerationSet, zone};
+use ringtail_metadata::{Actor, MetadataCommand, Site, SiteGenerationSet, SiteSchedule, zone};
 use ringtail_proto::{ErrorKind, Feature, SiteId};
 
 use super::{ReprocessService, new_rules};
@@ -114,12 +115,25 @@ impl ReprocessService {
     }
 
     /// Advances all changes of time zone by one step, if this node leads the metadata group.
-    pub(crate) async fn advance_timezone_changes(&self, actor: &Actor) -> Result<(), ApiError> {
-        if !self.metadata.is_leader() {
-            return Ok(());
-        }
+    pub(crate) async fn advance_timezone_changes(
+        &self,
+        schedule: &Mutex<SiteSchedule>,
+        actor: &Actor,
+    ) -> Result<(), ApiError> {
+        let view = self.metadata.view();
+        let has_several_generations = |site| {
+            view.generation_set(site)
+                .is_some_and(|set| set.next.is_some() || set.former.is_some())
+        };
+        let sites = schedule.lock().unfinished(
+            self.metadata.partitions_if_leader(),
+            has_several_generations,
+        );
         let mut outcome = Ok(());
-        for generations in self.metadata.view().generation_sets() {
+        for generations in sites
+            .into_iter()
+            .filter_map(|site| view.generation_set(site))
+        {
             outcome = outcome.and(self.advance_timezone_change(&generations, actor).await);
         }
         outcome

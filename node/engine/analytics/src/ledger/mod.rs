@@ -16,7 +16,7 @@ mod person;
 mod plain_sales;
 mod sale;
 mod summary;
-mod table;
+pub(crate) mod table;
 mod visitor;
 
 use std::{

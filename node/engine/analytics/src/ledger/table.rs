@@ -133,7 +133,7 @@ fn decode_or_default<T: Default + DeserializeOwned>(
     Ok(Arc::new(value.transpose()?.unwrap_or_default()))
 }
 
-pub(super) fn encode(value: &impl Serialize) -> Bytes {
+pub(crate) fn encode(value: &impl Serialize) -> Bytes {
     let plain = pack_plain(value);
     let parts = if plain.len() < PACKED_BYTES_MIN {
         [vec![PLAIN_VERSION], plain]
@@ -143,7 +143,7 @@ pub(super) fn encode(value: &impl Serialize) -> Bytes {
     parts.concat().into()
 }
 
-pub(super) fn decode<T: DeserializeOwned>(row: SiteRow, bytes: &[u8]) -> Result<T, StateError> {
+pub(crate) fn decode<T: DeserializeOwned>(row: SiteRow, bytes: &[u8]) -> Result<T, StateError> {
     let value = strip_version(bytes, PLAIN_VERSION..=PACKED_VERSION).and_then(|body| {
         if bytes.first() == Some(&PLAIN_VERSION) {
             postcard::from_bytes(body).map_err(damaged)

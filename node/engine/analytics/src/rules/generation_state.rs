@@ -10,7 +10,7 @@ use ringtail_proto::{
     },
 };
 
-use super::CompiledRules;
+use super::{CompiledRules, Exclusion, RuleSet, exclusion_rows::ExclusionRows};
 use crate::{
     ContentHashes, SiteState, StateError, ledger::update_link_index, remove_rollups_covering,
     state::RowChanges,
@@ -26,6 +26,7 @@ pub struct GenerationState {
     initial_rules: Option<Arc<CompiledRules>>,
     /// Those rules with the exclusions of the state's erasures.
     rules: Option<Arc<CompiledRules>>,
+    exclusion_rows: ExclusionRows,
     state: SiteState,
     /// The rows that an erasure or a reset of the time has changed since the last checkpoint. A row without a value
     /// is removed.
@@ -53,6 +54,7 @@ impl GenerationState {
             generation,
             rules: with_erasures(rules.as_ref(), &state),
             initial_rules: rules,
+            exclusion_rows: ExclusionRows::default(),
             state,
             unwritten: BTreeMap::new(),
         }
@@ -73,7 +75,10 @@ impl GenerationState {
         if state.index() == LogIndex(0) {
             Ok(Self::new(site, rules))
         } else {
-            Ok(Self::from_state(site.generation, rules, state))
+            Ok(Self {
+                exclusion_rows: ExclusionRows::load(rows)?,
+                ..Self::from_state(site.generation, rules, state)
+            })
         }
     }
 
@@ -107,17 +112,28 @@ impl GenerationState {
         events: &SiteEvents,
         rows: &dyn RowReader,
     ) -> Result<Vec<Verdict>, StateError> {
-        self.with_rows(rows, |Self { rules, state, .. }, rows| {
-            state.follow_time_reset(index, leader_time, rows)?;
-            let Some(rules) = rules else {
-                return state.apply_events(index, leader_time, batch, events, rows);
-            };
-            // Events without their own time get the leader timestamp that the state will use for them.
-            let leader_time = leader_time.max(state.leader_time());
-            let rewritten = rules.rewrite_events(leader_time, batch, events);
-            let verdicts = state.apply_rewritten(index, leader_time, &rewritten, rows)?;
-            Ok(rewritten.verdicts(verdicts))
-        })
+        self.with_rows(
+            rows,
+            |Self {
+                 rules,
+                 exclusion_rows,
+                 state,
+                 ..
+             },
+             rows| {
+                state.follow_time_reset(index, leader_time, rows)?;
+                // Events without their own time get the leader timestamp that the state will use for them.
+                let effective_leader_time = leader_time.max(state.leader_time());
+                let stored = exclusion_rows.find(effective_leader_time, batch, events, rows)?;
+                let Some(rules) = with_exclusions(rules.as_ref(), &stored) else {
+                    return state.apply_events(index, leader_time, batch, events, rows);
+                };
+                let leader_time = effective_leader_time;
+                let rewritten = rules.rewrite_events(leader_time, batch, events);
+                let verdicts = state.apply_rewritten(index, leader_time, &rewritten, rows)?;
+                Ok(rewritten.verdicts(verdicts))
+            },
+        )
     }
 
     /// Applies a change of the site's settings, the end of an import, an expiry or a part of an erasure.
@@ -140,6 +156,11 @@ impl GenerationState {
             _ => None,
         };
         let command = rewritten.as_ref().unwrap_or(command);
+        // An upgrade stores exclusions by itself, which must not expire the event ids of an idle site.
+        let leader_time = match command.change {
+            Some(Change::StoreExclusions(_)) => self.state.leader_time(),
+            _ => leader_time,
+        };
         self.with_rows(rows, |generation, rows| {
             generation
                 .state
@@ -149,6 +170,7 @@ impl GenerationState {
                 .apply_command(index, leader_time, command, rows)?;
             match &command.change {
                 Some(Change::Erasure(erasure)) => generation.apply_erasure(erasure, rows),
+                Some(Change::StoreExclusions(rules)) => generation.store_exclusions(rules, rows),
                 _ => Ok(()),
             }
         })
@@ -182,6 +204,21 @@ impl GenerationState {
             Some(Stage::Step(step)) => self.state.apply_erasure_step(step, rows),
             None => Ok(()),
         }
+    }
+
+    /// Moves exclusions from memory to rows. An invalid command changes nothing.
+    fn store_exclusions(
+        &mut self,
+        rules: &[u8],
+        rows: &mut RowChanges<'_>,
+    ) -> Result<(), StateError> {
+        let Ok(RuleSet { exclusions, .. }) = RuleSet::decode(rules) else {
+            return Ok(());
+        };
+        self.exclusion_rows.add(&exclusions, rows)?;
+        self.state.forget_stored_exclusions(&exclusions);
+        self.rules = with_erasures(self.initial_rules.as_ref(), &self.state);
+        Ok(())
     }
 
     /// Calls `change` with the stored rows and the unwritten changes to them.
@@ -291,8 +328,15 @@ fn with_erasures(
     rules: Option<&Arc<CompiledRules>>,
     state: &SiteState,
 ) -> Option<Arc<CompiledRules>> {
+    with_exclusions(rules, state.erasures().exclusions())
+}
+
+fn with_exclusions<'a>(
+    rules: Option<&Arc<CompiledRules>>,
+    exclusions: impl IntoIterator<Item = &'a Exclusion>,
+) -> Option<Arc<CompiledRules>> {
     let mut rules = rules.cloned();
-    for exclusion in state.erasures().exclusions() {
+    for exclusion in exclusions {
         Arc::make_mut(rules.get_or_insert_default())
             .subjects
             .add(exclusion);

@@ -9,6 +9,7 @@ mod channels;
 mod codec;
 mod compiled;
 mod error;
+mod exclusion_rows;
 mod first_copies;
 mod generation_state;
 mod pages;
@@ -22,6 +23,7 @@ mod template;
 
 pub use compiled::CompiledRules;
 pub use error::RuleSetError;
+pub use exclusion_rows::{ExclusionKey, stored_visitors_of};
 pub use first_copies::FirstCopies;
 pub use generation_state::GenerationState;
 pub use pattern::Pattern;

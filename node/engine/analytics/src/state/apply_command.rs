@@ -44,7 +44,11 @@ impl SiteState {
                 self.ledger_mut().imported.remove(*import, rows)
             }
             // An erasure changes the rules, so the `GenerationState` applies it.
-            Some(stored::site_command::Change::Erasure(_)) | None => Ok(()),
+            Some(
+                stored::site_command::Change::Erasure(_)
+                | stored::site_command::Change::StoreExclusions(_),
+            )
+            | None => Ok(()),
         }
     }
 

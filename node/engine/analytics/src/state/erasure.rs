@@ -37,7 +37,7 @@ pub use search::ErasedEventSearch;
 /// The people who were erased from a generation in place, and the progress of the current erasure.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SiteErasures {
-    /// The exclusions of the completed erasures.
+    /// The exclusions of the completed erasures, until they are stored as rows.
     completed: Vec<Exclusion>,
     /// The exclusions of the current erasure. Events that arrived before it began may still be counted.
     pending: Vec<Exclusion>,
@@ -53,7 +53,9 @@ impl SiteErasures {
     /// Returns true if completed erasures cover all of these exclusions.
     #[must_use]
     pub fn covers(&self, exclusions: &[Exclusion]) -> bool {
-        merged(&self.completed, exclusions) == self.completed
+        exclusions
+            .iter()
+            .all(|exclusion| self.completed.iter().any(|it| it.covers(exclusion)))
     }
 
     /// Returns the number of applied steps of the latest erasure.
@@ -90,6 +92,13 @@ impl SiteState {
             let erasures = Arc::make_mut(&mut self.erasures);
             erasures.completed = merged(&erasures.completed, &rules.exclusions);
         }
+    }
+
+    /// Forgets the completed exclusions that are now stored as rows.
+    pub(crate) fn forget_stored_exclusions(&mut self, stored: &[Exclusion]) {
+        let completed = &mut Arc::make_mut(&mut self.erasures).completed;
+        completed.retain(|exclusion| !stored.iter().any(|it| it.covers(exclusion)));
+        self.is_checkpoint_requested = true;
     }
 
     /// Begins an erasure, which replaces an unfinished one. An invalid command changes nothing.

@@ -4,6 +4,7 @@ mod arrival_order;
 mod caps;
 mod dedup;
 mod erasure;
+mod exclusion_rows;
 mod expiry;
 mod golden;
 mod imports;

@@ -1,12 +1,15 @@
 //! One round for one record: evaluates it and makes the deliveries that are due.
 
 use jiff::Timestamp;
-use ringtail_metadata::{Delivery, DeliveryState, Notice, Outbox, Stored};
+use ringtail_metadata::{Delivery, DeliveryState, Muted, Notice, Outbox, Stored};
 use ringtail_notify::{DeliveryError, Email, OutgoingNotice, SigningKey, deliveries, sanitize};
 use ringtail_proto::{ErrorKind, UnixMillis};
 
-use super::{NotificationSender, record_failure};
-use crate::{ForecastError, Notification, ReportSource};
+use super::{NotificationSender, agenda::NextRound, record_failure};
+use crate::{ForecastError, NextCheck, Notification, ReportSource};
+
+/// Buckets and reports become due at multiples of this, in every time zone.
+const QUARTER_HOUR_SECONDS: i64 = 15 * 60;
 
 pub(super) struct RecordRound<'a, T> {
     pub(super) sender: &'a NotificationSender,
@@ -15,6 +18,8 @@ pub(super) struct RecordRound<'a, T> {
     /// The outbox as stored in the log.
     pub(super) outbox: Outbox,
     pub(super) key: Option<SigningKey>,
+    /// Receives the occasions on which the record needs another round.
+    pub(super) next_round: &'a mut NextRound,
 }
 
 impl<T: Notification> RecordRound<'_, T> {
@@ -25,20 +30,41 @@ impl<T: Notification> RecordRound<'_, T> {
         for notice_index in (0..self.outbox.notices.len()).rev() {
             self.deliver(notice_index).await?;
         }
+        for delivery in self
+            .outbox
+            .notices
+            .iter()
+            .flat_map(|notice| &notice.deliveries)
+        {
+            if delivery.state == DeliveryState::Waiting {
+                self.next_round.add(NextCheck::At(delivery.due));
+            }
+        }
         Ok(())
     }
 
     /// Evaluates the record and returns the updated outbox.
-    async fn evaluate(&self) -> Result<Outbox, ForecastError> {
+    async fn evaluate(&mut self) -> Result<Outbox, ForecastError> {
         let (record, source) = (&self.owner.record, &self.source);
         let mut next = self.outbox.clone();
         let now = UnixMillis(source.now.as_millisecond());
         let policy = &self.sender.options.recipients;
+        // Changes of users and consents do not make a site due, so a record that waits for one is checked regularly.
+        let quarter_hours = source.now.as_second() / QUARTER_HOUR_SECONDS + 1;
+        let next_quarter_hour = NextCheck::At(Timestamp::from_second(
+            quarter_hours * QUARTER_HOUR_SECONDS,
+        )?);
         if record.muted().is_muted_at(now)
             || source.site.is_paused
             || policy.is_silenced(source.site.id)
         {
             record.skip(source, &mut next)?;
+            self.next_round.add(next_quarter_hour);
+            if let Muted::Until(end) = record.muted()
+                && source.now < end
+            {
+                self.next_round.add(NextCheck::At(end));
+            }
             deliveries::cancel_others(&mut next, &[]);
             return Ok(next);
         }
@@ -47,13 +73,21 @@ impl<T: Notification> RecordRound<'_, T> {
         for address in record.mail() {
             if policy.admit(&source.site, address).await {
                 recipients.push(address.clone());
+            } else {
+                self.next_round.add(next_quarter_hour);
             }
         }
         let _permit = self.sender.evaluations.acquire().await;
-        match record
+        let finding = record
             .evaluate(source, &self.sender.options.forecaster, &mut next)
-            .await
-        {
+            .await;
+        let next_check = match &finding {
+            Ok(_) => record.next_check(source, &next).await.ok(),
+            Err(error) => (error.kind == ErrorKind::InvalidRequest).then_some(next_quarter_hour),
+        };
+        self.next_round
+            .add(next_check.unwrap_or(NextCheck::At(source.now)));
+        match finding {
             Ok(None) => {}
             Ok(Some((reason, content))) => {
                 let notice = Notice {

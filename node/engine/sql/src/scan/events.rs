@@ -220,6 +220,8 @@ impl EventStreamReader {
             .map(|((_, (before, code)), after)| {
                 let id = (after.id_high, after.id_low);
                 match (before.dropped, after.dropped) {
+                    // The rules lack the exclusions of finished erasures.
+                    _ if *code == Verdict::Dropped(DropReason::Erased).code() => *code,
                     (0, 0)
                         if EventFlags(after.flags).names_line()
                             && rules.excludes_imports()

@@ -116,8 +116,8 @@ impl ErasureJob {
         let resolved = erasures
             .iter()
             .filter(|erasure| erasure.site == site && erasure.stage == ErasureStage::Resolved);
-        let resolved: Vec<&Erasure> = resolved.map(|erasure| &**erasure).collect();
-        let Some(first) = resolved.first() else {
+        let mut resolved: Vec<&Erasure> = resolved.map(|erasure| &**erasure).collect();
+        let Some(first) = resolved.first().copied() else {
             return Ok(());
         };
         if self.confirm_restored(&resolved).await? {
@@ -133,6 +133,19 @@ impl ErasureJob {
             };
         }
         let generation_set = generation_set.as_deref();
+        let fits = |erasures: &[&Erasure]| {
+            redacted_rules(generation_set, erasures, |feature| {
+                metadata_view.has_feature(feature)
+            })
+            .is_ok()
+        };
+        while resolved.len() > 1 && !fits(&resolved) {
+            resolved.truncate(resolved.len() / 2);
+        }
+        // The rules have room again once the earlier erasures are done.
+        if !fits(&resolved) && self.will_retire_exclusions(generation_set)? {
+            return Ok(());
+        }
         if self
             .erase_in_place(&site_record, generation_set, &resolved)
             .await?
@@ -149,18 +162,11 @@ impl ErasureJob {
         &self,
         site_record: &Site,
         generation_set: Option<&SiteGenerationSet>,
-        mut known: Vec<&Erasure>,
+        known: Vec<&Erasure>,
     ) -> Result<(), ErasureError> {
         let (site, metadata_view) = (site_record.id, self.metadata.view());
         let has_feature = |feature| metadata_view.has_feature(feature);
-        let redacted = match redacted_rules(generation_set, &known, has_feature) {
-            // The rules may still have capacity for one of the subjects.
-            Err(_) if known.len() > 1 => {
-                known.truncate(1);
-                redacted_rules(generation_set, &known, has_feature)
-            }
-            redacted => redacted,
-        };
+        let redacted = redacted_rules(generation_set, &known, has_feature);
         let mut redacted = match (redacted, known.first()) {
             (Ok(redacted), _) => redacted,
             (Err(error), None) => return Err(error.into()),
@@ -264,8 +270,13 @@ pub(crate) fn redacted_rules(
     erasures: &[&Erasure],
     has_feature: impl Fn(Feature) -> bool,
 ) -> Result<RedactedRules, RuleSetError> {
+    let serving = generation_set.map(|generation_set| &generation_set.serving);
+    let serving_rules = serving.map_or(&[][..], |serving| &serving.rules);
+    // The next generation takes these too, because only the serving rules lose the exclusions of finished erasures.
+    let current = RuleSet::decode_or_default(serving_rules)?.exclusions;
     let with_exclusions = |rules: &[u8]| {
         let mut rules = RuleSet::decode_or_default(rules)?;
+        rules.exclusions.clone_from(&current);
         for exclusion in erasures.iter().flat_map(|erasure| exclusions(erasure)) {
             rules.exclude(exclusion);
         }
@@ -273,12 +284,11 @@ pub(crate) fn redacted_rules(
         rules.keeps_many_values |= has_feature(Feature::ManyValues);
         rules.encode()
     };
-    let serving = generation_set.map(|generation_set| &generation_set.serving);
     let next = generation_set.and_then(|generation_set| generation_set.next.as_ref());
     let next = next.map(|next| Ok((next.record.generation, with_exclusions(&next.record.rules)?)));
     Ok(RedactedRules {
         serving: serving.map_or(0, |serving| serving.generation),
-        rules: with_exclusions(serving.map_or(&[], |serving| &serving.rules))?,
+        rules: with_exclusions(serving_rules)?,
         next: next.transpose()?,
     })
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ringtail_analytics::{Exclusion, ExclusionFilter, ExclusionSubject, RuleSet};
+use ringtail_analytics::{Exclusion, ExclusionFilter, ExclusionSubject, stored_visitors_of};
 use ringtail_archive::IndexKey;
 use ringtail_history::{HistoryError, SiteHistory};
 use ringtail_metadata::{
@@ -77,13 +77,7 @@ impl ErasureJob {
         &self,
         erasure: &Erasure,
     ) -> Result<ResolvedIdentity, ErasureError> {
-        let group = self.partitions.slots().group_of(erasure.site);
-        let raft = self.partitions.group(group)?;
-        raft.ready()
-            .await
-            .map_err(ringtail_partition::PartitionError::from)?;
-        let end = *raft.watch_applied().borrow();
-        let end = end.map(|position| position.index).unwrap_or_default();
+        let end = self.applied_index(erasure.site).await?;
         let mut identity = ResolvedIdentity {
             visitors: BTreeSet::new(),
             shared_devices: Vec::new(),
@@ -92,7 +86,7 @@ impl ErasureJob {
         };
         let mut user_keys = BTreeSet::new();
         if let ErasureSubject::User(user) = &erasure.subject {
-            identity.visitors = self.previously_linked_visitors(erasure.site, *user)?;
+            identity.visitors = self.previously_linked_visitors(erasure.site, *user).await?;
             let users = BTreeSet::from([*user]);
             user_keys = self
                 .add_linked_visitors(&mut identity, erasure.site, users, end)
@@ -184,6 +178,18 @@ impl ErasureJob {
         Ok(user_keys)
     }
 
+    /// Waits until the site's partition has replayed its log, and returns its applied index.
+    pub(super) async fn applied_index(&self, site: SiteId) -> Result<LogIndex, ErasureError> {
+        let raft = self
+            .partitions
+            .group(self.partitions.slots().group_of(site))?;
+        raft.ready()
+            .await
+            .map_err(ringtail_partition::PartitionError::from)?;
+        let applied = *raft.watch_applied().borrow();
+        Ok(applied.map(|position| position.index).unwrap_or_default())
+    }
+
     /// Returns a site's history up to an entry that this node has applied.
     pub(super) fn history(
         &self,
@@ -196,21 +202,21 @@ impl ErasureJob {
 
     /// Returns the visitors that an earlier erasure linked to the user. The linking events are gone, but a visitor who
     /// returns without logging in is still that user.
-    fn previously_linked_visitors(
+    async fn previously_linked_visitors(
         &self,
         site: SiteId,
         user: [u8; 16],
     ) -> Result<BTreeSet<u64>, ErasureError> {
-        let generation_set = self.metadata.view().generation_set(site);
-        let rules = generation_set.map(|generation_set| generation_set.serving.rules.clone());
-        let Some(rules) = rules.filter(|rules| !rules.is_empty()) else {
-            return Ok(BTreeSet::new());
-        };
-        let mut exclusions = RuleSet::decode(&rules)?.exclusions.into_iter();
+        // The rules are read first, because an exclusion is already in the rows when it leaves them.
+        let mut exclusions = self.serving_rules(site)?.1.exclusions.into_iter();
         let visitors = exclusions.find_map(|exclusion| match exclusion.subject {
             ExclusionSubject::User { id, visitors } if id == user => Some(visitors),
             _ => None,
         });
-        Ok(visitors.into_iter().flatten().collect())
+        let found = self
+            .current_view(self.metadata.view().serving(site))
+            .await?;
+        let stored = stored_visitors_of(user, &found.reader)?;
+        Ok(visitors.into_iter().flatten().chain(stored).collect())
     }
 }

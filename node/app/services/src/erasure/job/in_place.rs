@@ -78,12 +78,11 @@ impl ErasureJob {
                 continue;
             };
             let serving = self.metadata.view().serving(erasure.site);
-            // Later generations began with rules that exclude the subject.
-            let is_erased = serving.generation.0 > change.generation
-                || self
-                    .site_erasures(serving)
-                    .await?
-                    .covers(&exclusions(erasure));
+            // Later generations were built with the exclusion, or from a history without the subject.
+            let is_erased = serving.generation.0 > change.generation || {
+                let found = self.current_view(serving).await?;
+                found.view.has_erased(&exclusions(erasure), &found.reader)?
+            };
             if is_erased {
                 let erasure = erasure.id;
                 self.execute(MetadataCommand::ConfirmErasedInPlace { erasure })
@@ -244,14 +243,16 @@ impl ErasureJob {
     }
 
     async fn site_erasures(&self, site: SiteGeneration) -> Result<SiteErasures, ErasureError> {
-        let raft = self
-            .partitions
-            .group(self.partitions.slots().group_of(site.site))?;
-        raft.ready()
-            .await
-            .map_err(ringtail_partition::PartitionError::from)?;
-        let ViewAt::<SiteView> { view, .. } = self.partitions.view(site).await?;
-        Ok(view.erasures().clone())
+        Ok(self.current_view(site).await?.view.erasures().clone())
+    }
+
+    /// Returns a view of a generation once its partition has replayed its log.
+    pub(super) async fn current_view(
+        &self,
+        site: SiteGeneration,
+    ) -> Result<ViewAt<SiteView>, ErasureError> {
+        self.applied_index(site.site).await?;
+        Ok(self.partitions.view(site).await?)
     }
 }
 

@@ -245,7 +245,8 @@ impl ErasureJob {
                 let found = self
                     .partitions
                     .view::<SiteView>(SiteGeneration { site, generation });
-                if !found.await?.view.erasures().covers(&exclusions(erasure)) {
+                let found = found.await?;
+                if !found.view.has_erased(&exclusions(erasure), &found.reader)? {
                     return Err(ErasureError::StepSkipped(erasure.id));
                 }
             }

@@ -128,8 +128,15 @@ impl Excerpt {
                 codes,
             } => {
                 let selected = RewrittenEvents::filter(batch, events, |position, event| {
-                    // The original of a duplicate may be outside the excerpt.
-                    codes.get(position) != Some(&Verdict::Duplicate.code())
+                    // The excerpt has neither the originals of duplicates nor the stored exclusions.
+                    let skipped = [
+                        Verdict::Duplicate,
+                        Verdict::Dropped(ringtail_proto::DropReason::Erased),
+                    ]
+                    .map(Verdict::code);
+                    codes
+                        .get(position)
+                        .is_none_or(|code| !skipped.contains(code))
                         && !EventFlags(event.flags).is_summary()
                         && self.contains(event, leader_time)
                 });
@@ -356,8 +363,8 @@ fn outline(run: &EventRun, values: &Values) -> (RunOutline, Vec<HitKind>) {
     (RunOutline::of(run), dimensions)
 }
 
-/// Returns a command without the parts that only change stored data: expired and imported totals, and the steps of
-/// earlier erasures.
+/// Returns a command without the parts that only change stored data: expired and imported totals, and the steps and
+/// rows of earlier erasures.
 fn without_stored_data(command: &SiteCommand) -> SiteCommand {
     let change = match &command.change {
         Some(Change::Expiry(expiry)) => Some(Change::Expiry(Expiry {
@@ -369,7 +376,9 @@ fn without_stored_data(command: &SiteCommand) -> SiteCommand {
             stage: Some(Stage::Step(_)),
             ..
         })) => None,
-        Some(Change::ImportedTotals(_) | Change::RemoveTotals(_)) => None,
+        Some(Change::ImportedTotals(_) | Change::RemoveTotals(_) | Change::StoreExclusions(_)) => {
+            None
+        }
         other => other.clone(),
     };
     SiteCommand {
