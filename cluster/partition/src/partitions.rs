@@ -284,6 +284,7 @@ impl Partitions {
     #[boxed]
     pub async fn shutdown(&self) -> Result<(), PartitionError> {
         self.replica_set.write().is_stopping = true;
+        self.node.checkpoint_pacing.lift();
         let replicas = self.replicas();
         let stopped = replicas
             .iter()
@@ -321,11 +322,11 @@ impl Partitions {
 
 async fn run_maintenance_rounds(
     replicas: &[Arc<Replica>],
-    is_shutdown: bool,
+    is_forced: bool,
 ) -> Result<Vec<MaintenanceReport>, PartitionError> {
     let rounds = replicas
         .iter()
-        .map(|replica| replica.maintenance.run_once(is_shutdown));
+        .map(|replica| replica.maintenance.run_once(is_forced));
     // Let every round finish, even if another one fails.
     join_all(rounds).await.into_iter().collect()
 }

@@ -26,7 +26,7 @@ use std::{
     },
 };
 
-use fjall::{KeyspaceCreateOptions, PersistMode};
+use fjall::KeyspaceCreateOptions;
 use parking_lot::{MappedRwLockReadGuard, RwLock, RwLockReadGuard};
 use ringtail_proto::GroupId;
 
@@ -362,8 +362,7 @@ impl SharedStoreState {
 
     fn persist(&self, engine: &Engine) -> Result<(), StoreError> {
         self.check_durable()?;
-        let persisted = engine.database.persist(PersistMode::SyncData);
-        persisted.map_err(|error| self.fail(error))?;
+        engine.sync_journal().map_err(|error| self.fail(error))?;
         metrics::counter!("ringtail_checkpoint_persists_total").increment(1);
         Ok(())
     }

@@ -76,7 +76,9 @@ impl Partition {
                 .row(durable_index.position.index);
             batch.put(&LastDataIndex::KEY, last_data_row);
         }
-        self.rows().commit(batch)?;
+        let rows = self.rows();
+        let committed = spawn_blocking(move || rows.commit(batch)).await;
+        committed.map_err(|_| PartitionError::Stopping(self.group))??;
         self.persist().await?;
         self.progress.lock().history.mark_written(history_index);
         if let Some(checkpointed) = checkpointed {

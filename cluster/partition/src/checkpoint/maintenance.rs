@@ -97,15 +97,15 @@ impl Maintenance {
     /// Runs one round. A failed checkpoint is counted and retried in a later round.
     pub(crate) async fn run_once(
         &self,
-        is_shutdown: bool,
+        is_forced: bool,
     ) -> Result<MaintenanceReport, PartitionError> {
         let partition = &self.partition;
         let mut report = MaintenanceReport::default();
         let access = partition.acquire_shared().await?;
-        let plan = partition.maintenance_plan(is_shutdown);
+        let plan = partition.maintenance_plan(is_forced);
         tracing::debug!(group = %partition.group, %plan, "checkpoint: starting a maintenance round");
         self.checkpoint(&plan, &mut report).await;
-        let stored = self.store_durable_index(is_shutdown).await;
+        let stored = self.store_durable_index(is_forced).await;
         let stored = stored.inspect_err(|error| partition.report_store_failure(error))?;
         // Release the lock before calling Raft, which may be waiting for it to install a snapshot.
         drop(access);
@@ -117,7 +117,7 @@ impl Maintenance {
         if report.has_advanced_durable_index {
             report.removed_change_records = partition.remove_obsolete_change_records().await?;
         }
-        if !is_shutdown {
+        if !is_forced {
             report.roll_ups = self.roll_up().await;
             report.removed_rows = partition.remove_ended().await?;
         }
@@ -308,11 +308,11 @@ impl Maintenance {
 }
 
 impl Partition {
-    fn maintenance_plan(&self, is_shutdown: bool) -> MaintenancePlan {
+    fn maintenance_plan(&self, is_forced: bool) -> MaintenancePlan {
         let input = MaintenanceInput {
             now_ms: self.now_ms(),
             node_log_bytes: self.deps.node_log_bytes.load(Ordering::Relaxed),
-            is_shutdown,
+            is_forced,
             sites_max: self.node.sites_active_max(),
             memory_excess: self.memory.excess_fraction(),
         };
@@ -330,16 +330,16 @@ impl Partition {
             .boxed()
     }
 
-    /// Runs an urgent checkpoint at once, and a routine one when the node's pacing admits it.
+    /// Runs an urgent checkpoint at once, and any other when the node's pacing admits it.
     async fn run_planned(
         self: &Arc<Self>,
         planned: PlannedCheckpoint,
     ) -> Result<CheckpointSummary, PartitionError> {
-        if !planned.reason.is_routine() {
+        if !planned.reason.is_paced() {
             return self.checkpoint_site(planned.site).await;
         }
-        let _permit = self.node.checkpoint_pacing.admit(planned.state_bytes).await;
-        let message = if planned.state_bytes >= u64::from(LARGE_SITE_BYTES) {
+        let permit = self.node.checkpoint_pacing.admit(planned.state_bytes).await;
+        let message = if permit.is_some() && planned.state_bytes >= u64::from(LARGE_SITE_BYTES) {
             Checkpoint::OnBlockingPool
         } else {
             Checkpoint::OnActorThread
@@ -405,7 +405,7 @@ impl Partition {
         let input = MaintenanceInput {
             now_ms: self.now_ms(),
             node_log_bytes: self.deps.node_log_bytes.load(Ordering::Relaxed),
-            is_shutdown: false,
+            is_forced: false,
             sites_max: sites_max.saturating_sub(incoming).max(sites_max / 2),
             memory_excess: self.memory.excess_fraction(),
         };

@@ -44,8 +44,8 @@ impl PlannedCheckpoint {
 /// The reason for a checkpoint. Variants are ordered by urgency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum CheckpointReason {
-    /// The node is stopping.
-    Shutdown,
+    /// All dirty sites are written, because the node is stopping or the log must be purged.
+    Forced,
     /// The site's state requested it.
     Requested,
     /// The site is being evicted.
@@ -59,9 +59,9 @@ pub(crate) enum CheckpointReason {
 }
 
 impl CheckpointReason {
-    /// Returns true if the checkpoint is not urgent and may be delayed.
-    pub(crate) const fn is_routine(self) -> bool {
-        matches!(self, Self::Late | Self::LogBytes | Self::Age)
+    /// Returns true if no entry waits for the checkpoint, so that it may be delayed.
+    pub(crate) const fn is_paced(self) -> bool {
+        matches!(self, Self::Forced | Self::Late | Self::LogBytes | Self::Age)
     }
 }
 
@@ -70,7 +70,7 @@ impl CheckpointReason {
 pub(crate) struct MaintenanceInput {
     pub(crate) now_ms: u64,
     pub(crate) node_log_bytes: u64,
-    pub(crate) is_shutdown: bool,
+    pub(crate) is_forced: bool,
     /// The maximum number of active sites in the partition.
     pub(crate) sites_max: usize,
     /// The fraction of their memory that the sites should free.
@@ -89,7 +89,7 @@ impl MaintenancePlan {
             .filter_map(|site| Some((site, checkpoint_reason(&site.1, input, options)?)))
             .collect();
         due.sort_unstable_by_key(|((site, status), reason)| (*reason, status.dirty_at_ms, *site));
-        if !input.is_shutdown {
+        if !input.is_forced {
             due.truncate(options.round_checkpoints_max);
         }
         let due = due
@@ -151,8 +151,8 @@ fn checkpoint_reason(
     let log_bytes = input
         .node_log_bytes
         .saturating_sub(status.dirty_at_log_bytes);
-    if input.is_shutdown {
-        Some(CheckpointReason::Shutdown)
+    if input.is_forced {
+        Some(CheckpointReason::Forced)
     } else if status.is_checkpoint_requested {
         Some(CheckpointReason::Requested)
     } else if status
@@ -169,9 +169,9 @@ fn checkpoint_reason(
     }
 }
 
-/// Returns true if the last checkpoint failed and the retry is not due yet. A shutdown ignores the backoff.
+/// Returns true if the last checkpoint failed and the retry is not due yet. A forced round ignores the backoff.
 pub(super) const fn is_backing_off(status: &SiteStatusSnapshot, input: MaintenanceInput) -> bool {
-    input.now_ms < status.retry_at_ms && !input.is_shutdown
+    input.now_ms < status.retry_at_ms && !input.is_forced
 }
 
 impl fmt::Display for MaintenancePlan {
@@ -187,7 +187,7 @@ impl fmt::Display for MaintenancePlan {
             (CheckpointReason::LogBytes, "log bytes"),
             (CheckpointReason::Age, "age"),
             (CheckpointReason::Eviction, "eviction"),
-            (CheckpointReason::Shutdown, "shutdown"),
+            (CheckpointReason::Forced, "force"),
         ] {
             let sites = count(reason);
             if sites > 0 {
@@ -237,7 +237,7 @@ mod tests {
     const INPUT: MaintenanceInput = MaintenanceInput {
         now_ms: 0,
         node_log_bytes: 0,
-        is_shutdown: false,
+        is_forced: false,
         sites_max: 100,
         memory_excess: 0.0,
     };
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn round_checkpoints_oldest_sites_up_to_limit_and_shutdown_checkpoints_all() {
+    fn round_checkpoints_oldest_sites_up_to_limit_and_forced_round_checkpoints_all() {
         let dirty_at = |dirty_at_ms| SiteStatusSnapshot {
             dirty_at_ms,
             ..DIRTY
@@ -331,14 +331,14 @@ mod tests {
             .map(|planned| planned.site.site.0)
             .collect();
         assert_eq!(sites, [2, 3]);
-        let shutdown = MaintenanceInput {
-            is_shutdown: true,
+        let forced = MaintenanceInput {
+            is_forced: true,
             ..input
         };
         check(
             &[DIRTY, CLEAN, DIRTY, DIRTY],
-            shutdown,
-            "checkpoint 3 sites, 3 for shutdown; passivate 0 sites",
+            forced,
+            "checkpoint 3 sites, 3 for force; passivate 0 sites",
         );
     }
 
@@ -399,14 +399,14 @@ mod tests {
             at(80),
             "checkpoint 1 sites, 1 for age; passivate 0 sites",
         );
-        let shutdown = MaintenanceInput {
-            is_shutdown: true,
+        let forced = MaintenanceInput {
+            is_forced: true,
             ..at(0)
         };
         check(
             &[failing],
-            shutdown,
-            "checkpoint 1 sites, 1 for shutdown; passivate 0 sites",
+            forced,
+            "checkpoint 1 sites, 1 for force; passivate 0 sites",
         );
     }
 

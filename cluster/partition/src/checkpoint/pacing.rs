@@ -20,12 +20,18 @@ impl CheckpointPacing {
         ))
     }
 
-    /// Waits until a site of this size may be written. The permit must be held until the checkpoint ends.
-    pub(crate) async fn admit(&self, state_bytes: u64) -> SemaphorePermit<'_> {
+    /// Waits until a site of this size may be written. The permit must be held until the checkpoint ends. Returns `None` once
+    /// the limit is lifted.
+    pub(crate) async fn admit(&self, state_bytes: u64) -> Option<SemaphorePermit<'_>> {
         let permits = self
             .0
             .acquire_many(state_bytes.min(LARGE_SITE_BYTES.into()) as u32);
-        permits.await.expect("the semaphore is never closed")
+        permits.await.ok()
+    }
+
+    /// Lifts the limit permanently, for a node that is stopping.
+    pub(crate) fn lift(&self) {
+        self.0.close();
     }
 }
 
@@ -39,6 +45,14 @@ mod tests {
         let pacing = CheckpointPacing::new(large_sites);
         let permits = std::iter::from_fn(|| pacing.admit(state_bytes).now_or_never());
         permits.collect::<Vec<_>>().len()
+    }
+
+    #[test]
+    fn lifted_limit_makes_no_checkpoint_wait() {
+        let pacing = CheckpointPacing::new(1);
+        let _running = pacing.admit(1 << 40).now_or_never();
+        pacing.lift();
+        assert!(matches!(pacing.admit(1 << 40).now_or_never(), Some(None)));
     }
 
     #[test]

@@ -6,6 +6,7 @@
 
 use std::{thread, time::Duration};
 
+use bytes::Bytes;
 use fjall::{
     CompressionType, Keyspace, KeyspaceCreateOptions, PersistMode, config::CompressionPolicy,
 };
@@ -22,13 +23,11 @@ use crate::StoreError;
 
 /// The temporary keyspace for the values that fill the journal.
 const FILLER: &str = "filler";
-/// The size of one filler value.
+/// The size of one filler value. Each is synced alone, so that the log's syncs do not wait for a large write.
 const FILLER_VALUE_BYTES: usize = 1 << 20;
 /// Enough filler values to make the engine rotate its journal.
 const FILLER_VALUES: u32 = 65;
-/// The number of filler values between flushes. A flush blocks all writes until the journal is synced.
-const FILLER_VALUES_PER_FLUSH: u32 = 4;
-/// The space for the filler, and as much again for the journal that follows it.
+/// The space for the filler, and as much again for other writes meanwhile.
 const FILLER_BYTES: u64 = 2 * FILLER_VALUES as u64 * FILLER_VALUE_BYTES as u64;
 
 impl SharedStoreState {
@@ -61,20 +60,19 @@ impl SharedStoreState {
         let keyspaces = engine.all_keyspaces();
         let options = || {
             KeyspaceCreateOptions::default()
-                .max_memtable_size(8 << 20)
+                .max_memtable_size(FILLER_BYTES)
                 .data_block_compression_policy(CompressionPolicy::all(CompressionType::Lz4))
         };
         let filler = engine.database.keyspace(FILLER, options);
         let filler = filler.map_err(|error| self.fail(error))?;
-        let zeros = vec![0; FILLER_VALUE_BYTES];
-        for number in 0..FILLER_VALUES {
-            let inserted = filler.insert(number.to_be_bytes(), &zeros);
-            inserted.map_err(|error| self.fail(error))?;
-            if number % FILLER_VALUES_PER_FLUSH == 0 {
-                self.flush_keyspace(engine, &filler)?;
-            }
+        let zeros = Bytes::from(vec![0; FILLER_VALUE_BYTES]);
+        for _ in 0..FILLER_VALUES {
+            let inserted = filler.insert(FILLER, zeros.clone());
+            inserted
+                .and_then(|()| engine.sync_journal())
+                .map_err(|error| self.fail(error))?;
         }
-        self.flush_keyspace(engine, &filler)?;
+        self.trigger_gc(engine, &filler)?;
         for keyspace in &keyspaces {
             self.flush_keyspace(engine, keyspace)?;
         }
@@ -101,6 +99,8 @@ impl SharedStoreState {
 
     /// Flushes a keyspace's memtable and waits for the flush. Fails if the engine cannot make progress.
     fn flush_keyspace(&self, engine: &Engine, keyspace: &Keyspace) -> Result<(), StoreError> {
+        // A flush blocks all writes while it syncs the journal, so leave it little to sync.
+        engine.sync_journal().map_err(|error| self.fail(error))?;
         let rotated = keyspace.rotate_memtable();
         if !rotated.map_err(|error| self.fail(error))? {
             return Ok(());
@@ -117,7 +117,7 @@ impl SharedStoreState {
 
     /// Triggers the engine's garbage collection of unread versions, which runs whenever it writes a table.
     fn trigger_gc(&self, engine: &Engine, filler: &Keyspace) -> Result<(), StoreError> {
-        let inserted = filler.insert(b"last", b"");
+        let inserted = filler.insert(FILLER, b"");
         inserted.map_err(|error| self.fail(error))?;
         self.flush_keyspace(engine, filler)
     }

@@ -1,6 +1,6 @@
 //! Lets concurrent callers share a sync.
 //!
-//! The engine blocks all writes during a sync. If every group synced in turn, the sites' actors would wait for all of them.
+//! All groups advance their durable indexes together during a purge, and the log's own syncs would queue behind theirs.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
