@@ -111,6 +111,7 @@ impl LeaderTracker {
         let mut changes = group.watch_leadership();
         while changes.changed().await.is_some() {
             self.publish(Some(leadership.leader()));
+            self.metadata.view().reschedule_group(self.group);
         }
         self.publish(Some(Leader::Unknown));
         // A stopped group is removed from the table shortly afterwards, but a failed group stays in it.

@@ -18,6 +18,7 @@ const CLOCK_STEP_MAX: Duration = Duration::from_secs(60);
 #[derive(Default)]
 struct Changes {
     sites: BTreeSet<SiteId>,
+    groups: BTreeSet<GroupId>,
     affects_all: bool,
 }
 
@@ -40,6 +41,15 @@ impl Subscribers {
         self.0
             .lock()
             .retain(|changes| changes.upgrade().map(|it| change(&mut it.lock())).is_some());
+    }
+}
+
+impl MetadataView {
+    /// Makes the sites of a group due in the schedules that are responsible for it. Call this when the group's leadership changes,
+    /// because a node can lose and regain it between two rounds of a job.
+    pub fn reschedule_group(&self, group: GroupId) {
+        self.subscribers
+            .update(|changes| _ = changes.groups.insert(group));
     }
 }
 
@@ -120,7 +130,7 @@ impl SiteSchedule {
         let renewed = if affects_all {
             &groups | &self.groups
         } else {
-            &groups ^ &self.groups
+            &(&groups ^ &self.groups) | &(&groups & &changes.groups)
         };
         if !renewed.is_empty() {
             let is_renewed = |site: &SiteId| renewed.contains(&slots.group_of(*site));

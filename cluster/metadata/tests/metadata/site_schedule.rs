@@ -100,3 +100,18 @@ fn all_sites_are_due_after_the_clock_has_stepped_back() {
     let due = [10, 9, 7].map(|minutes| schedule.take_due(all_groups(), MINUTE * minutes).len());
     assert_eq!(due, [0, 0, 40]);
 }
+
+#[test]
+fn a_leadership_that_returns_between_two_rounds_makes_its_sites_due() {
+    let (replica, mut schedule) = start();
+    let (view, group) = (replica.view(), replica.view().group_of(SiteId(3)));
+    view.reschedule_group(group);
+    let sites = (1..=40)
+        .map(SiteId)
+        .filter(|site| view.group_of(*site) == group);
+    assert_eq!(
+        schedule.take_due(all_groups(), MINUTE),
+        Vec::from_iter(sites)
+    );
+    assert_eq!(schedule.take_due(all_groups(), MINUTE), []);
+}

@@ -134,13 +134,6 @@ impl RetentionJob {
                     continue;
                 }
                 self.archive_service.expired_sites.0.lock().remove(&site);
-                // The schedule does not notice a leadership that is lost and regained within one round.
-                if schedule.is_responsible_for(site)
-                    && self.metadata.view().site(site).is_some()
-                    && self.metadata.view().expiry_days(site).is_some()
-                {
-                    schedule.schedule(site, self.clock.elapsed());
-                }
             }
         }
     }
