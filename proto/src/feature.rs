@@ -197,4 +197,8 @@ features! {
         /// Rows for the exclusions of finished erasures, which then leave the rules of their site.
         ExclusionRows,
     }
+    18 => {
+        /// Old rows whose values are in sealed files of the archive.
+        SealedHistory,
+    }
 }

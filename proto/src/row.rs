@@ -90,13 +90,34 @@ pub trait RowReader: Send + Sync {
         visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
     ) -> Result<(), RowReadError>;
 
+    /// Like [`Self::range`], without the values. Implementations need not load them.
+    ///
+    /// # Errors
+    /// Fails if the store cannot be read.
+    fn keys(
+        &self,
+        from: SiteRow,
+        to: SiteRow,
+        visit: &mut dyn FnMut(SiteRow) -> ControlFlow<()>,
+    ) -> Result<(), RowReadError> {
+        self.range(from, to, &mut |row, _| visit(row))
+    }
+
+    /// Returns true if a row exists, without loading its value.
+    ///
+    /// # Errors
+    /// Fails if the store cannot be read.
+    fn contains(&self, row: SiteRow) -> Result<bool, RowReadError> {
+        Ok(self.first(row, row)?.is_some())
+    }
+
     /// Returns the key of the first row in `from..=to`. Implementations need not load its value.
     ///
     /// # Errors
     /// Fails if the store cannot be read.
     fn first(&self, from: SiteRow, to: SiteRow) -> Result<Option<SiteRow>, RowReadError> {
         let mut first = None;
-        self.range(from, to, &mut |row, _| {
+        self.keys(from, to, &mut |row| {
             first = Some(row);
             ControlFlow::Break(())
         })?;
@@ -127,8 +148,11 @@ impl RowReader for BTreeMap<SiteRow, Bytes> {
 
 /// An error reading rows from the store.
 #[derive(Clone, Debug, thiserror::Error)]
-#[error("the checkpoint store cannot be read: {message}")]
-pub struct RowReadError {
-    /// The store's error message.
-    pub message: String,
+pub enum RowReadError {
+    /// The store has failed with this message.
+    #[error("the checkpoint store cannot be read: {0}")]
+    Store(String),
+    /// The store is intact, but the file with a row's value cannot be read now.
+    #[error("older data is in a sealed file that cannot be read now: {0}")]
+    Sealed(String),
 }

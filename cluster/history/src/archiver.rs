@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use futures::{StreamExt as _, stream};
+use futures::{StreamExt as _, future::OptionFuture, stream};
 use parking_lot::Mutex;
 use ringtail_archive::Archive;
 use ringtail_partition::{ArchiveState, Partitions};
@@ -19,7 +19,7 @@ use tokio::{
 };
 
 use crate::{
-    HistoryError, HistoryOptions, ObjectPeers, RemovalSource,
+    HistoryError, HistoryOptions, ObjectPeers, RemovalSource, Sealing,
     backlog::FetchProgress,
     free_space::{FreeSpaceGuard, WritePriority},
     group_state::GroupArchiverState,
@@ -32,6 +32,7 @@ pub struct Archiver {
     pub(crate) peers: Arc<dyn ObjectPeers>,
     pub(crate) options: HistoryOptions,
     pub(crate) removals: Option<Arc<dyn RemovalSource>>,
+    pub(crate) sealing: Option<Sealing>,
     space_guard: Option<FreeSpaceGuard>,
     /// Allows one merge or removal at a time, because each holds all its objects in memory.
     pub(crate) rewrite_permit: Semaphore,
@@ -88,6 +89,7 @@ impl Archiver {
             peers,
             options,
             removals: None,
+            sealing: None,
             space_guard: None,
             rewrite_permit: Semaphore::new(1),
             purged: Mutex::default(),
@@ -100,6 +102,13 @@ impl Archiver {
     #[must_use]
     pub fn with_removals(mut self, removals: Arc<dyn RemovalSource>) -> Self {
         self.removals = Some(removals);
+        self
+    }
+
+    /// Enables the work on sealed files.
+    #[must_use]
+    pub fn with_sealing(mut self, sealing: Sealing) -> Self {
+        self.sealing = Some(sealing);
         self
     }
 
@@ -122,6 +131,11 @@ impl Archiver {
     /// Runs rounds for each group until it is aborted. A group that is blocked does not delay the others.
     #[boxed]
     pub async fn run(self: Arc<Self>) {
+        let compaction = OptionFuture::from(self.sealing.as_ref().map(Sealing::compact_store));
+        tokio::join!(Arc::clone(&self).run_rounds(), compaction);
+    }
+
+    async fn run_rounds(self: Arc<Self>) {
         let period = Duration::from_millis(self.options.round_interval_ms);
         let mut ticks = self.partitions.clock().job_timer("archive", period);
         let permits = Arc::new(Semaphore::new(self.options.concurrent_groups_max.max(1)));
@@ -233,6 +247,9 @@ impl Archiver {
             Some(term) => self.merge_due(group, term, group_state, round).await,
             None => Ok(()),
         };
+        let sealed = self
+            .maintain_sealed(group, state.leading_term, force, &mut group_state.sealing)
+            .await;
         let cleaned = self
             .collect_garbage(group, state.leading_term, group_state, round)
             .await;
@@ -242,6 +259,7 @@ impl Archiver {
             .and(visits_exported)
             .and(removed)
             .and(merged)
+            .and(sealed)
             .and(cleaned)
     }
 

@@ -13,6 +13,15 @@ pub enum HistoryError {
     /// The partition returned an error.
     #[error(transparent)]
     Partition(#[from] PartitionError),
+    /// A step on a sealed file failed.
+    #[error(transparent)]
+    Sealed(#[from] ringtail_sealed::SealError),
+    /// A change to the archive had no effect, usually because the leader has changed.
+    #[error("group {group} rejected a change to its archive")]
+    Rejected {
+        /// The affected group.
+        group: GroupId,
+    },
     /// Every peer has answered that it has no intact copy of an object that this node needs.
     #[error("no node has an intact copy of object {path} of group {group}")]
     NoCopy {

@@ -44,7 +44,8 @@ impl Archiver {
         let mut plan = OrphanPlan::find(&self.archive, group, &manifest.objects, term).await?;
         let missing = self.partitions.missing_objects(group)?;
         let missing: Vec<ObjectPath> = missing.iter().filter_map(ObjectPath::from_object).collect();
-        let retained = exclude_needed_for_repair(&mut plan, group_state, &missing);
+        let retained = exclude_needed_for_repair(&mut plan, group_state, &missing)
+            + self.exclude_unreleased(group, &mut plan).await?;
         if !is_purge_pending {
             self.exclude_within_grace_period(&mut plan, group_state);
         }

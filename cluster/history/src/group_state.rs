@@ -9,6 +9,7 @@ use bytes::Bytes;
 
 use crate::{
     removal_plan::{ClearedObjects, PlanInputs},
+    sealing::SealingState,
     visits::VisitsExportState,
 };
 
@@ -18,6 +19,7 @@ pub(crate) struct GroupArchiverState {
     /// If entries wait to be archived, the time when the wait began and the log byte counter at that time.
     pub(crate) pending_since: Option<(Instant, u64)>,
     pub(crate) visits: VisitsExportState,
+    pub(crate) sealing: SealingState,
     /// The time of the last check for merges.
     pub(crate) last_merge_check: Option<Instant>,
     /// The time of the last check for rows to remove.

@@ -5,7 +5,8 @@
 //! [`Archiver`] writes the entries up to that point as objects and proposes an archive change that lists them. Every
 //! replica applies this change before it purges its log. If each node has its own archive, the other replicas first
 //! fetch the objects from a peer. When a new generation of a site begins, every replica builds it independently from
-//! the archive and the log, because the same entries and rules produce the same state.
+//! the archive and the log, because the same entries and rules produce the same state. The archiver also moves old rows of the
+//! store to sealed files; see [`Sealing`].
 //!
 //! The crate deliberately does not interpret events and does not decide when history is reprocessed.
 //!
@@ -38,6 +39,7 @@ mod removal_plan;
 mod removals;
 mod repair;
 mod replay_batch;
+mod sealing;
 mod site_history;
 mod unreadable;
 mod visits;
@@ -54,4 +56,5 @@ pub use objects::{ObjectPeers, ObjectsService, PeerObjects};
 pub use options::HistoryOptions;
 pub use rebuild::PartitionRebuild;
 pub use removals::{Removal, RemovalSource, RemovedRows};
+pub use sealing::{SealedFilesService, Sealing, SealingPolicy};
 pub use site_history::{SiteHistory, SiteReplay};

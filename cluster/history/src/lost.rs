@@ -25,7 +25,8 @@ impl Archiver {
     }
 
     /// Removes a lost object from the manifest. Records that `sites` lack events, so that no generation is built from the
-    /// rest. Returns false if this node does not lead the group, or if the object is no longer listed.
+    /// rest. Returns false if this node does not lead the group, if the object is no longer listed, or if it is a sealed
+    /// file whose rows cannot be rebuilt.
     ///
     /// # Errors
     /// Fails if the group is not on this node or the outcome is unknown.
@@ -47,12 +48,37 @@ impl Archiver {
         };
         // Visits are derived from the store, so the leader writes them again.
         let is_visits = object.table() == ArchiveTable::Visits;
+        // The replicas that need a sealed file are rebuilt from the events.
+        let is_sealed = object.table() == ArchiveTable::Sealed;
+        if is_sealed && !self.has_all_events(group)? {
+            tracing::error!(%group, path = ?object.path, "archive: cannot give up a sealed file, because the group's archive lacks events; restore the file");
+            return Ok(false);
+        }
+        let has_events = !is_visits && !is_sealed;
         let change = ProposedChange {
             removed: vec![object.path.clone()],
-            progress: sites.iter().filter(|_| !is_visits).map(loss).collect(),
+            progress: sites.iter().filter(|_| has_events).map(loss).collect(),
+            // The readable part of the file may hold erased data.
+            purges: is_sealed,
             visits_index: is_visits.then_some(0),
             ..ProposedChange::default()
         };
         self.commit_change(group, term, change).await
+    }
+
+    /// Returns true if every site of a group can be rebuilt from the archive.
+    fn has_all_events(&self, group: GroupId) -> Result<bool, HistoryError> {
+        let (start, progress) = (
+            self.partitions.archive_state(group)?.start,
+            self.partitions.archive_manifest(group)?.removal_progress,
+        );
+        let is_derived = |object: &ArchiveObject| {
+            matches!(object.table(), ArchiveTable::Visits | ArchiveTable::Sealed)
+        };
+        Ok(start.is_none_or(|it| it.after.0 == 0)
+            && !progress
+                .keys()
+                .any(|(site, _)| Removal::has_left_gap(&progress, *site))
+            && self.lost_objects(group)?.iter().all(is_derived))
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream, stream::BoxStream};
-use ringtail_archive::{Archive, ArchiveError, ObjectPath};
+use ringtail_archive::{Archive, ArchiveError, group_and_term};
 use ringtail_peers::Peers;
 use ringtail_proto::{
     NodeId,
@@ -92,8 +92,7 @@ impl Objects for ObjectsService {
         request: Request<FetchObjectRequest>,
     ) -> Result<Response<Self::FetchStream>, Status> {
         let FetchObjectRequest { path, hash, bytes } = request.into_inner();
-        let path_text = std::str::from_utf8(&path).ok();
-        if path_text.and_then(ObjectPath::parse).is_none() {
+        if group_and_term(&path).is_none() {
             return Err(Status::invalid_argument("invalid object path"));
         }
         let object = ArchiveObject {

@@ -37,6 +37,10 @@ pub struct HistoryOptions {
     /// The time that a replaced object is kept. A reader either finishes within it or detects the deletion and
     /// restarts. Default 1 hour.
     pub grace_ms: u64,
+    /// The size at which a sealed file is full. It is held in memory, and an erasure rewrites all of it. Default 32 MiB.
+    pub sealed_file_bytes_max: u64,
+    /// The time for which the removal of a sealed file waits for a minority of the replicas. Default 10 minutes.
+    pub release_wait_ms_max: u64,
     /// The number of events after which a generation build is checkpointed. Default 200,000.
     pub build_events_max: usize,
 }
@@ -58,6 +62,8 @@ impl Default for HistoryOptions {
             removal_interval_ms: 10_000,
             clean_interval_ms: 10 * 60_000,
             grace_ms: 60 * 60_000,
+            sealed_file_bytes_max: 32 << 20,
+            release_wait_ms_max: 10 * 60_000,
             build_events_max: 200_000,
         }
     }

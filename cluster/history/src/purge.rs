@@ -19,7 +19,7 @@ use crate::{
     Archiver, HistoryError, Removal, RemovedRows,
     archiver::ArchiveRound,
     group_state::{GroupArchiverState, has_interval_elapsed},
-    own_thread::spawn_on_own_thread,
+    own_thread::spawn_on_background_thread,
     proposal::ProposedChange,
     removal_plan::{Candidate, PlanInputs, RemovalPlan},
 };
@@ -98,11 +98,13 @@ impl Archiver {
         let scanned = self
             .scan_candidates(group, term, plan, group_state, round)
             .await;
-        let plan = self.removal_plan(group, group_state)?;
+        let mut plan = self.removal_plan(group, group_state)?;
         if scanned.is_ok() && !plan.is_empty() {
             // Continue in the next round.
             group_state.last_removal_check = None;
         }
+        self.withhold_progress(group, term, &mut plan.progress, &mut group_state.sealing)
+            .await?;
         if !plan.progress.is_empty() && self.can_record_progress(group)? {
             let change = ProposedChange {
                 progress: plan.progress,
@@ -233,7 +235,7 @@ impl Archiver {
         metrics::counter!("ringtail_archive_removal_read_bytes_total").increment(object.bytes);
         let started_at = Instant::now();
         let path = object.path.clone();
-        let rewritten = spawn_on_own_thread(move || remove_rows(&object, bytes, likely));
+        let rewritten = spawn_on_background_thread(move || remove_rows(&object, bytes, likely));
         let (rewritten, found) = rewritten.await.map_err(|_| HistoryError::Stopping)??;
         let recorded = self.partitions.archive_manifest(group)?.removal_progress;
         let progress = found.iter().map(|removal| CarriedRemoval {

@@ -45,9 +45,10 @@ impl PartitionRebuild {
     #[boxed]
     pub async fn run(
         &self,
-        named: Vec<RawRow>,
+        mut named: Vec<RawRow>,
         target: Arc<dyn CheckpointStore>,
     ) -> Result<(), HistoryError> {
+        named.retain(|(key, _)| !ringtail_sealed::is_current_mark(key));
         let (group, machine) = (self.group, Arc::clone(&self.machine));
         let mut partition =
             blocking(move || RebuiltPartition::begin(&*target, group, named, machine)).await?;

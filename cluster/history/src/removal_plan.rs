@@ -12,7 +12,7 @@ use ringtail_archive::{ArchiveSelection, TableKind};
 use ringtail_partition::{ArchiveManifest, RemovalProgressMap};
 use ringtail_proto::{
     LogIndex, SiteId, UnixMillis,
-    stored::{ArchiveObject, CarriedRemoval},
+    stored::{ArchiveObject, ArchiveTable, CarriedRemoval},
 };
 
 use crate::Removal;
@@ -81,7 +81,11 @@ impl RemovalPlan {
         let Some(archived) = manifest.archived else {
             return Self::default();
         };
-        let objects = manifest.objects.values();
+        // Sealed files follow the rows of the store instead.
+        let objects = manifest
+            .objects
+            .values()
+            .filter(|it| it.table() != ArchiveTable::Sealed);
         let candidates = objects.filter_map(|object| {
             let cleared = cleared.get(&object.path);
             Candidate::new(object, removals, &manifest.removal_progress, cleared)

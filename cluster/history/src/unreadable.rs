@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use bytes::Bytes;
-use ringtail_archive::ObjectPath;
+use ringtail_archive::group_and_term;
 use ringtail_proto::{GroupId, stored::ArchiveObject};
 
 use crate::{
@@ -70,5 +70,5 @@ impl Archiver {
 }
 
 fn group_of(path: &[u8]) -> Option<GroupId> {
-    Some(ObjectPath::from_bytes(path)?.group)
+    group_and_term(path).map(|(group, _)| group)
 }

@@ -40,6 +40,7 @@ const ARCHIVE_FILE: &str = "archive.json";
 const ATTEMPT_FILE: &str = "join.attempt";
 const INCARNATIONS_FILE: &str = "ages.json";
 const SPOOL: &str = "spool";
+const SEALED_CACHE: &str = "sealed-cache";
 
 /// An open data directory; the lock is held until this is dropped.
 pub struct DataDirectory {
@@ -348,6 +349,11 @@ impl DataDirectory {
     /// Returns the directory of the spool, where events wait for a quorum.
     pub fn spool(&self) -> PathBuf {
         self.path.join(SPOOL)
+    }
+
+    /// Returns the directory that caches the sealed files of a bucket.
+    pub fn sealed_cache(&self) -> PathBuf {
+        self.path.join(SEALED_CACHE)
     }
 
     /// Returns the path of the data directory.

@@ -421,8 +421,13 @@ impl Machine for MetadataMachine {
 
     async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
         let count = entries.len() as u64;
-        let replies = self
-            .apply_all(entries)
+        // The commit can wait for the store's flushes, which must not block a thread of the runtime.
+        let machine = Self {
+            shared: Arc::clone(&self.shared),
+        };
+        let applied = ringtail_runtime::spawn_blocking(move || machine.apply_all(entries)).await;
+        let replies = applied
+            .map_err(|error| MachineError::new(error.to_string()))?
             .map_err(|error| MachineError::new(error.to_string()))?;
         metrics::counter!("ringtail_replicate_metadata_entries_total").increment(count);
         metrics::gauge!("ringtail_replicate_metadata_sites")

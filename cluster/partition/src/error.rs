@@ -1,7 +1,7 @@
 //! Errors of partitions and site actors.
 
 use ringtail_checkpoint::StoreError;
-use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteGeneration};
+use ringtail_proto::{ErrorKind, GroupId, LogIndex, RowReadError, SiteGeneration};
 use ringtail_raft::{MachineError, RaftError};
 
 use crate::machine::SiteMachineError;
@@ -165,6 +165,15 @@ impl SiteError {
         )
     }
 
+    /// Returns true if the replica is intact, but cannot read one of the site's sealed files now.
+    #[must_use]
+    pub const fn lacks_sealed_file(&self) -> bool {
+        matches!(
+            self,
+            Self::Machine(SiteMachineError::Read(RowReadError::Sealed(_)))
+        )
+    }
+
     /// Returns true if a read failed and a retry may succeed.
     pub(crate) const fn is_transient(&self) -> bool {
         matches!(
@@ -187,6 +196,7 @@ impl PartitionError {
             | Self::Stopping(_)
             | Self::Behind { .. }
             | Self::DurableIndex { .. } => ErrorKind::Unavailable,
+            Self::Site { error, .. } if error.lacks_sealed_file() => ErrorKind::Unavailable,
             Self::Overloaded { .. } => ErrorKind::Overloaded,
             Self::Site {
                 error: SiteError::Store(error),

@@ -20,7 +20,7 @@ pub struct PartitionOptions {
     /// The maximum number of checkpoints in one maintenance round, oldest first. Default 4,096.
     pub round_checkpoints_max: usize,
     /// The maximum number of concurrent routine checkpoints of sites with 512 KiB or more, over all partitions. Smaller
-    /// sites count in proportion. Default 1.
+    /// sites count in proportion, and at least as a quarter. Default 1.
     pub large_checkpoints_max: usize,
     /// The maximum number of rollup steps in one maintenance round. Default 256.
     pub round_roll_ups_max: usize,

@@ -157,6 +157,11 @@ documented_settings! {
         pub mirror_fills_replicas: bool,
         /// Checkpointed events are archived after at most this many seconds, 1 to 86400.
         pub archive_seal_seconds_max: u64,
+        /// This many days after a month has ended, its visits and rollups move from the store to sealed files in the archive. At most
+        /// 36500; 0 seals no further months. Use the same value on all nodes.
+        pub history_seal_days: u32,
+        /// The disk space in bytes for caching the sealed files of a bucket, 16777216 to 1099511627776.
+        pub history_cache_bytes_max: u64,
         /// The memory in bytes for all SQL statements on this node, at least 16777216. The statements of one key may
         /// use half of it. They also count against `memory_bytes_max`.
         pub sql_memory_bytes_max: u64,
@@ -285,6 +290,8 @@ impl Default for Config {
             mirror_cache_bytes: 0,
             mirror_fills_replicas: true,
             archive_seal_seconds_max: 600,
+            history_seal_days: 0,
+            history_cache_bytes_max: 4 << 30,
             sql_memory_bytes_max: 2 << 30,
             sql_seconds_max: 120,
             sql_rows_max: 10_000_000,
@@ -371,6 +378,18 @@ impl Config {
                 600,
             ),
             (
+                "history_seal_days",
+                self.history_seal_days.into(),
+                0,
+                36_500,
+            ),
+            (
+                "history_cache_bytes_max",
+                self.history_cache_bytes_max,
+                16 << 20,
+                1 << 40,
+            ),
+            (
                 "archive_seal_seconds_max",
                 self.archive_seal_seconds_max,
                 1,
@@ -453,6 +472,9 @@ impl Config {
         }
         if !["", archive::OWN, archive::NONE].contains(&self.archive.as_str()) {
             StoreLocation::parse(&self.archive).map_err(|error| error.to_string())?;
+        }
+        if self.history_seal_days > 0 && ["", archive::NONE].contains(&self.archive.as_str()) {
+            return Err("history_seal_days needs an archive".to_owned());
         }
         if !self.backup_to.is_empty() {
             parse_location(&self.backup_to).map_err(|error| format!("backup_to: {error}"))?;
@@ -538,6 +560,12 @@ mod tests {
             ("trusted_proxies = [\"10.0.0.1/33\"]", "10.0.0.1/33"),
             ("metrics_address = \"9090\"", "metrics_address: "),
             ("peer_advertised = \"x\"", "HOST:PORT"),
+            ("history_seal_days = 36501", "history_seal_days"),
+            ("history_cache_bytes_max = 0", "history_cache_bytes_max"),
+            (
+                "history_seal_days = 35\narchive = \"none\"",
+                "needs an archive",
+            ),
             ("archive = \"s4://bucket\"", "s4://bucket"),
             ("log = \"loud=louder\"", "\"loud=louder\""),
             ("log = \"ringtail=debug,warning\"", "warning=trace"),

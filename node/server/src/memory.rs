@@ -114,6 +114,7 @@ impl MemoryLimit {
         options.concurrent_groups_max = gibibytes.clamp(1, options.concurrent_groups_max);
         options.batch_bytes_max = options.batch_bytes_max.min(self.0 / 128);
         options.archive_log_bytes_max = options.archive_log_bytes_max.min(options.batch_bytes_max);
+        options.sealed_file_bytes_max = options.sealed_file_bytes_max.min(self.0 / 128);
         options.merge.rows_max = options.merge.rows_max.min(self.0 / 4_096);
         options
     }

@@ -29,7 +29,8 @@ use ringtail_raft::RaftNode;
 use ringtail_router::Router;
 use ringtail_runtime::{Clock, JobRunner};
 use ringtail_services::{
-    NodeServices, ServiceDeps, admin::SettingsPusher, forecast::ForecastService,
+    NodeServices, ServiceDeps, admin::SettingsPusher, archive::SealedHistory,
+    forecast::ForecastService,
 };
 use tonic_health::server::HealthReporter;
 
@@ -107,9 +108,14 @@ impl RunningNode {
             tls_directory: data.tls(),
             commit: env!("BUILD_COMMIT"),
             backup_schedule: config.backup_schedule(),
+            sealed: SealedHistory {
+                node: core.identity.node,
+                store: Arc::clone(&core.store),
+                after_days: config.history_seal_days,
+            },
             peers: core.peers.clone(),
             membership_guard: Arc::clone(&core.membership_guard),
-            store: Arc::clone(&core.store),
+            store: core.store.clone(),
             raft: Arc::clone(&core.raft),
             metadata: core.metadata.clone(),
             machine: Arc::new(ringtail_aggregator::Aggregator::default()),

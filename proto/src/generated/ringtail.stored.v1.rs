@@ -532,6 +532,8 @@ pub enum ArchiveTable {
     Events = 1,
     Visits = 2,
     Changes = 3,
+    /// Old rows of the checkpoint store. Both log indexes of such an object are its number.
+    Sealed = 4,
 }
 impl ArchiveTable {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -544,6 +546,7 @@ impl ArchiveTable {
             Self::Events => "ARCHIVE_TABLE_EVENTS",
             Self::Visits => "ARCHIVE_TABLE_VISITS",
             Self::Changes => "ARCHIVE_TABLE_CHANGES",
+            Self::Sealed => "ARCHIVE_TABLE_SEALED",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -553,6 +556,7 @@ impl ArchiveTable {
             "ARCHIVE_TABLE_EVENTS" => Some(Self::Events),
             "ARCHIVE_TABLE_VISITS" => Some(Self::Visits),
             "ARCHIVE_TABLE_CHANGES" => Some(Self::Changes),
+            "ARCHIVE_TABLE_SEALED" => Some(Self::Sealed),
             _ => None,
         }
     }

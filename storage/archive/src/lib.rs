@@ -13,7 +13,8 @@
 //! | `visits`  | visit and hour; the highest log index wins      | site, hour, log index                        |
 //! | `changes` | site command, or slice that needs its own row   | site, leader timestamp, log index, slice     |
 //!
-//! Backups of a ring are stored in object stores too; see [`BackupStore`].
+//! Backups of a ring are stored in object stores too; see [`BackupStore`]. The manifest also lists sealed files, which
+//! [`SealedReader`] reads.
 //!
 //! This crate does not depend on Raft, actors, the manifest's storage or the rules for applying events. It is the only
 //! crate that uses Parquet and the object store directly.
@@ -46,6 +47,7 @@ mod replay;
 mod retry;
 mod rewrite;
 mod scan;
+mod sealed;
 mod selection;
 mod subject_index;
 mod table;
@@ -68,12 +70,13 @@ pub use footer::may_contain;
 pub use location::{StoreCredentials, StoreLocation};
 pub use merge::merge;
 pub use merge_plan::{MergeOptions, MergePlan, PlannedMerge};
-pub use object_path::{ObjectPath, received_date};
+pub use object_path::{ObjectPath, group_and_term, received_date};
 pub use object_writer::BuiltObject;
 pub use orphans::OrphanPlan;
 pub use replay::{EventSlice, Replay, ReplayItem, ReplayStep};
 pub use rewrite::{RewriteOutcome, RowView, contains_row, for_each_event, for_each_row, rewrite};
 pub use scan::{RowGroup, event_rows};
+pub use sealed::{SealedPath, SealedReader};
 pub use selection::ArchiveSelection;
 pub use subject_index::IndexKey;
 pub use table::{FORMAT, TableKind};

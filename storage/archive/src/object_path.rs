@@ -5,7 +5,7 @@ use std::fmt;
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
 use ringtail_proto::{GroupId, LogIndex, UnixMillis, stored::ArchiveObject};
 
-use crate::table::TableKind;
+use crate::{SealedPath, table::TableKind};
 
 /// The path of an object below the archive's prefix: `v1/table=events/group=7/received=2026-11-22/<first index>-<last
 /// index>-<term>-<hash>.parquet`.
@@ -94,6 +94,13 @@ impl fmt::Display for ObjectPath {
             hex::encode(self.hash)
         )
     }
+}
+
+/// Returns the group and the leader's term from the path of an object of any kind, or `None` if the path is invalid.
+#[must_use]
+pub fn group_and_term(path: &[u8]) -> Option<(GroupId, u64)> {
+    let of_table = ObjectPath::from_bytes(path).map(|it| (it.group, it.term));
+    of_table.or_else(|| SealedPath::from_bytes(path).map(|it| (it.group, it.term)))
 }
 
 /// Returns the UTC date of a leader timestamp, clamped to the supported range of dates.

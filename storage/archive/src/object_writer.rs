@@ -60,7 +60,7 @@ const DELTA_COLUMNS: [&str; 8] = [
 pub struct BuiltObject {
     /// The object's manifest entry.
     pub object: ArchiveObject,
-    /// The encoded Parquet file.
+    /// The content of the file.
     pub bytes: Bytes,
 }
 

@@ -11,7 +11,8 @@ use ringtail_runtime::boxed;
 use crate::{
     archive::{Archive, ListedObject},
     error::ArchiveError,
-    object_path::ObjectPath,
+    object_path::group_and_term,
+    sealed::SealedPath,
     table::TableKind,
 };
 
@@ -40,16 +41,17 @@ impl OrphanPlan {
         decided_term: u64,
     ) -> Result<Self, ArchiveError> {
         let mut plan = Self::default();
-        for table in TableKind::ALL {
-            let folder = format!("v1/table={table}/group={group}");
+        let tables = TableKind::ALL.map(|table| format!("v1/table={table}/group={group}"));
+        for folder in tables.into_iter().chain([SealedPath::folder(group)]) {
             let mut listed = std::pin::pin!(archive.list(&folder));
             while let Some(object) = listed.try_next().await? {
-                let path = ObjectPath::parse(&object.path);
-                let Some(path) = path.filter(|_| !manifest.contains_key(object.path.as_bytes()))
+                let origin = group_and_term(object.path.as_bytes());
+                let Some((_, term)) =
+                    origin.filter(|_| !manifest.contains_key(object.path.as_bytes()))
                 else {
                     continue;
                 };
-                if path.term <= decided_term {
+                if term <= decided_term {
                     plan.objects.push(object)
                 } else {
                     plan.undecided += 1

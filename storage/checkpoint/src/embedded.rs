@@ -10,6 +10,7 @@ mod generations;
 mod group;
 mod journal_chain;
 mod journal_check;
+mod journal_sync;
 mod named_copy;
 mod purge;
 mod replacement;
@@ -27,7 +28,7 @@ use std::{
 };
 
 use fjall::KeyspaceCreateOptions;
-use parking_lot::{MappedRwLockReadGuard, RwLock, RwLockReadGuard};
+use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
 use ringtail_proto::GroupId;
 
 use crate::{
@@ -95,6 +96,8 @@ struct SharedStoreState {
     damaged: RwLock<BTreeSet<(GroupId, u64)>>,
     written_bytes: AtomicU64,
     syncs: SharedSyncs,
+    /// Held during a purge, because all purges use the same temporary keyspace.
+    purging: Mutex<()>,
     /// The disk was full, so commits stay in memory until the engine is reopened.
     is_waiting: AtomicBool,
     /// The number of background failures of the engine since the disk was last nearly full, which may have caused them.
@@ -149,6 +152,7 @@ impl EmbeddedStore {
             damaged: RwLock::new(damaged),
             written_bytes: AtomicU64::new(0),
             syncs: SharedSyncs::default(),
+            purging: Mutex::default(),
             is_waiting: AtomicBool::new(false),
             unexplained_failures: AtomicU32::new(0),
             poison: OnceLock::new(),

@@ -74,6 +74,12 @@ pub enum StoreError {
         /// The reason the directory was rejected.
         message: String,
     },
+    /// The store is intact, but the file with a row's value cannot be read now.
+    #[error("a sealed file cannot be read: {message}")]
+    Sealed {
+        /// The archive's error message.
+        message: String,
+    },
     /// The operating system reported an I/O error.
     #[error("store cannot be accessed: {message}")]
     Io {
@@ -91,7 +97,7 @@ impl StoreError {
             Self::InUse { .. } | Self::Replaced { .. } => ErrorKind::Conflict,
             Self::BadRow { .. } => ErrorKind::InvalidRequest,
             Self::TooLarge { .. } => ErrorKind::TooLarge,
-            Self::Poisoned { .. } => ErrorKind::Unavailable,
+            Self::Poisoned { .. } | Self::Sealed { .. } => ErrorKind::Unavailable,
             Self::Newer { .. }
             | Self::NotAStore { .. }
             | Self::Corrupt { .. }
@@ -111,8 +117,9 @@ impl StoreError {
 
 impl From<StoreError> for RowReadError {
     fn from(error: StoreError) -> Self {
-        Self {
-            message: error.to_string(),
+        match error {
+            StoreError::Sealed { message } => Self::Sealed(message),
+            error => Self::Store(error.to_string()),
         }
     }
 }

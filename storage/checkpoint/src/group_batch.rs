@@ -57,6 +57,11 @@ impl GroupBatch {
         self.changes.values().flatten().map(size).sum()
     }
 
+    /// Returns the encoded keys of the changed rows.
+    pub fn keys(&self) -> impl Iterator<Item = &Bytes> {
+        self.changes.keys()
+    }
+
     /// Returns the encoded keys with their new values (`None` for a removal), sorted by key.
     pub(crate) fn into_changes(self) -> impl Iterator<Item = (Bytes, Option<Bytes>)> {
         self.changes.into_iter()

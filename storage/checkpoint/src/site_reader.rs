@@ -6,7 +6,7 @@ use bytes::Bytes;
 use ringtail_proto::{RowReadError, RowReader, SiteGeneration, SiteRow};
 
 use crate::{
-    GroupKey, GroupSnapshot, StoreError,
+    GroupKey, GroupSnapshot,
     group_key::{bounds_of, kind_of},
 };
 
@@ -30,25 +30,12 @@ impl SiteReader {
         self.site
     }
 
-    /// Visits a range of rows of one kind.
-    fn range_of_kind(
-        &self,
-        (from, to): (SiteRow, SiteRow),
-        visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
-    ) -> Result<ControlFlow<()>, StoreError> {
-        let mut flow = ControlFlow::Continue(());
-        self.snapshot.range(
-            &GroupKey::Site(self.site, from),
-            &GroupKey::Site(self.site, to),
-            &mut |key, value| {
-                let GroupKey::Site(_, row) = key else {
-                    return ControlFlow::Continue(());
-                };
-                flow = visit(row, value);
-                flow
-            },
-        )?;
-        Ok(flow)
+    /// Returns the key range of each kind of row in `from..=to`. A site's rows of different kinds are not adjacent in the group.
+    fn ranges(&self, from: SiteRow, to: SiteRow) -> impl Iterator<Item = [GroupKey; 2]> {
+        let kinds = (kind_of(from)..=kind_of(to)).filter_map(bounds_of);
+        kinds.map(move |(first, last)| {
+            [first.max(from), last.min(to)].map(|row| GroupKey::Site(self.site, row))
+        })
     }
 }
 
@@ -57,21 +44,42 @@ impl RowReader for SiteReader {
         Ok(self.snapshot.get(&GroupKey::Site(self.site, row))?)
     }
 
-    /// A site's rows of different kinds are not adjacent in the group, so each kind is read as a separate range.
     fn range(
         &self,
         from: SiteRow,
         to: SiteRow,
         visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
     ) -> Result<(), RowReadError> {
-        for kind in kind_of(from)..=kind_of(to) {
-            let Some((first, last)) = bounds_of(kind) else {
-                continue;
-            };
-            let bounds = (first.max(from), last.min(to));
-            if self.range_of_kind(bounds, visit)?.is_break() {
-                break;
-            }
+        let (mut ranges, mut flow) = (self.ranges(from, to), ControlFlow::Continue(()));
+        while flow.is_continue()
+            && let Some([first, last]) = ranges.next()
+        {
+            self.snapshot.range(&first, &last, &mut |key, value| {
+                if let GroupKey::Site(_, row) = key {
+                    flow = visit(row, value);
+                }
+                flow
+            })?;
+        }
+        Ok(())
+    }
+
+    fn keys(
+        &self,
+        from: SiteRow,
+        to: SiteRow,
+        visit: &mut dyn FnMut(SiteRow) -> ControlFlow<()>,
+    ) -> Result<(), RowReadError> {
+        let (mut ranges, mut flow) = (self.ranges(from, to), ControlFlow::Continue(()));
+        while flow.is_continue()
+            && let Some([first, last]) = ranges.next()
+        {
+            self.snapshot.keys(&first, &last, &mut |key| {
+                if let GroupKey::Site(_, row) = key {
+                    flow = visit(row);
+                }
+                flow
+            })?;
         }
         Ok(())
     }

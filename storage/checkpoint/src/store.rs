@@ -166,8 +166,22 @@ pub trait GroupSnapshot: Send + Sync {
         visit: &mut dyn FnMut(GroupKey, Bytes) -> ControlFlow<()>,
     ) -> Result<(), StoreError>;
 
+    /// Like [`Self::range`], without the values.
+    ///
+    /// # Errors
+    /// Fails if the disk cannot be read or its content is damaged.
+    fn keys(
+        &self,
+        from: &GroupKey,
+        to: &GroupKey,
+        visit: &mut dyn FnMut(GroupKey) -> ControlFlow<()>,
+    ) -> Result<(), StoreError> {
+        self.range(from, to, &mut |key, _| visit(key))
+    }
+
     /// Returns the rows after a key, or from the start, ordered by encoded key. Keys and values total at most
-    /// `bytes_max` bytes, but at least one row is returned if there is any. Keys are not decoded.
+    /// `bytes_max` bytes, but at least one row is returned if there is any. Keys are not decoded, and a sealed value is
+    /// returned as the pointer that the store holds.
     ///
     /// # Errors
     /// Fails if the disk cannot be read or its content is damaged.

@@ -220,6 +220,8 @@ impl TestRing {
                 "RINGTAIL_ARCHIVE_SEAL_SECONDS_MAX".to_owned(),
                 "2".to_owned(),
             ),
+            // The older months of the imported log are sealed, so that faults also meet sealed files.
+            ("RINGTAIL_HISTORY_SEAL_DAYS".to_owned(), "3".to_owned()),
             (
                 "RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX".to_owned(),
                 "2".to_owned(),

@@ -280,12 +280,12 @@ async fn node_without_an_archive_rejects_archive_commands() {
 }
 
 /// Returns the URL of an archive in the bucket served on this port.
-fn bucket_at(port: u16) -> String {
+pub(crate) fn bucket_at(port: u16) -> String {
     let endpoint = format!("http://127.0.0.1:{port}");
     format!("s3://{BUCKET}/ring?endpoint={endpoint}&region=us-east-1&allow_http=true")
 }
 
-fn bucket_environment(bucket: &str) -> [(&str, &str); 4] {
+pub(crate) fn bucket_environment(bucket: &str) -> [(&str, &str); 4] {
     [
         ("RINGTAIL_ARCHIVE", bucket),
         ("AWS_ACCESS_KEY_ID", "key"),

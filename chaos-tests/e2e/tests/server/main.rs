@@ -56,6 +56,7 @@ mod ring_stop;
 mod ring_verify;
 mod ring_zones;
 mod rust_client;
+mod sealed;
 mod session;
 mod shared_links;
 mod sign_in;

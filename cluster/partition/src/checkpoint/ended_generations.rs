@@ -49,7 +49,7 @@ fn remove_rows(
     let mut batch = GroupBatch::new();
     let (mut removed, mut resume_at) = (0, None);
     let reader = SiteReader::new(rows.snapshot(), site);
-    let read = reader.range(first, SiteRow::LAST, &mut |row, _| {
+    let read = reader.keys(first, SiteRow::LAST, &mut |row| {
         if removed == BATCH_ROWS_MAX {
             resume_at = Some(row);
             return ControlFlow::Break(());

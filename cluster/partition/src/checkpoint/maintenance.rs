@@ -9,12 +9,12 @@ use futures::{
 use parking_lot::Mutex;
 use ringtail_proto::SiteGeneration;
 use ringtail_raft::LogPosition;
-use ringtail_runtime::spawn_blocking;
+use ringtail_runtime::{run_in_background, spawn_blocking};
+use tokio::sync::SemaphorePermit;
 
 use crate::{
-    checkpoint::{
-        maintenance_plan::{MaintenanceInput, MaintenancePlan, PlannedCheckpoint},
-        pacing::LARGE_SITE_BYTES,
+    checkpoint::maintenance_plan::{
+        CheckpointReason, MaintenanceInput, MaintenancePlan, PlannedCheckpoint,
     },
     error::{PartitionError, SiteError},
     log_source::DurableIndexSink,
@@ -254,7 +254,7 @@ impl Maintenance {
             let (reader, revision) = snapshot.map_err(|error| partition.site_error(site, error))?;
             let machine = partition.machine.clone();
             let work = move || catch_panic("roll_up", || machine.roll_up(site.site, &reader));
-            let writes = match spawn_blocking(work).await {
+            let writes = match spawn_blocking(|| run_in_background(work)).await {
                 Ok(result) => result.map_err(|error| partition.site_error(site, error))?,
                 Err(_) => return Err(PartitionError::Stopping(partition.group)),
             };
@@ -330,21 +330,21 @@ impl Partition {
             .boxed()
     }
 
-    /// Runs an urgent checkpoint at once, and any other when the node's pacing admits it.
+    /// Runs a checkpoint when the node's pacing admits it.
     async fn run_planned(
         self: &Arc<Self>,
         planned: PlannedCheckpoint,
     ) -> Result<CheckpointSummary, PartitionError> {
-        if !planned.reason.is_paced() {
-            return self.checkpoint_site(planned.site).await;
+        let pacing = &self.node.checkpoint_pacing;
+        match planned.reason {
+            // Applying waits for evictions, and a change of threads would slow them down.
+            CheckpointReason::Eviction => self.request_checkpoint(planned.site, None).await,
+            CheckpointReason::Requested => self.checkpoint_site(planned.site).await,
+            _ => {
+                self.request_checkpoint(planned.site, pacing.admit(planned.state_bytes).await)
+                    .await
+            }
         }
-        let permit = self.node.checkpoint_pacing.admit(planned.state_bytes).await;
-        let message = if permit.is_some() && planned.state_bytes >= u64::from(LARGE_SITE_BYTES) {
-            Checkpoint::OnBlockingPool
-        } else {
-            Checkpoint::OnActorThread
-        };
-        self.request_checkpoint(planned.site, message).await
     }
 
     /// Writes a dirty site in one atomic batch. The batch is visible immediately and durable after the next persist.
@@ -352,15 +352,20 @@ impl Partition {
         self: &Arc<Self>,
         site: SiteGeneration,
     ) -> Result<CheckpointSummary, PartitionError> {
-        self.request_checkpoint(site, Checkpoint::OnActorThread)
+        self.request_checkpoint(site, self.node.checkpoint_pacing.admit_urgent().await)
             .await
     }
 
+    /// Writes a site on the blocking pool if there is a permit for that, and otherwise on the actor's thread.
     async fn request_checkpoint(
         self: &Arc<Self>,
         site: SiteGeneration,
-        message: Checkpoint,
+        permit: Option<SemaphorePermit<'_>>,
     ) -> Result<CheckpointSummary, PartitionError> {
+        let message = match permit {
+            Some(_) => Checkpoint::OnBlockingPool,
+            None => Checkpoint::OnActorThread,
+        };
         let written = self.sites.request(site, || message).await?;
         self.sites
             .record_checkpoint(site, written.as_ref(), self.now_ms());

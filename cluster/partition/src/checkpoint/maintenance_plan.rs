@@ -58,13 +58,6 @@ pub(crate) enum CheckpointReason {
     Age,
 }
 
-impl CheckpointReason {
-    /// Returns true if no entry waits for the checkpoint, so that it may be delayed.
-    pub(crate) const fn is_paced(self) -> bool {
-        matches!(self, Self::Forced | Self::Late | Self::LogBytes | Self::Age)
-    }
-}
-
 /// The inputs of a plan other than the sites.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MaintenanceInput {
@@ -187,7 +180,7 @@ impl fmt::Display for MaintenancePlan {
             (CheckpointReason::LogBytes, "log bytes"),
             (CheckpointReason::Age, "age"),
             (CheckpointReason::Eviction, "eviction"),
-            (CheckpointReason::Forced, "force"),
+            (CheckpointReason::Forced, "a flush"),
         ] {
             let sites = count(reason);
             if sites > 0 {
@@ -338,7 +331,7 @@ mod tests {
         check(
             &[DIRTY, CLEAN, DIRTY, DIRTY],
             forced,
-            "checkpoint 3 sites, 3 for force; passivate 0 sites",
+            "checkpoint 3 sites, 3 for a flush; passivate 0 sites",
         );
     }
 
@@ -406,7 +399,7 @@ mod tests {
         check(
             &[failing],
             forced,
-            "checkpoint 1 sites, 1 for force; passivate 0 sites",
+            "checkpoint 1 sites, 1 for a flush; passivate 0 sites",
         );
     }
 

@@ -1,37 +1,46 @@
-//! Limits the number of concurrent routine checkpoints on a node.
+//! Limits the number of concurrent checkpoints on a node.
 //!
 //! Busy sites become due together, and a checkpoint takes time and memory in proportion to the site's size. Without a
 //! limit over all partitions, entries and queries would compete with the checkpoints of many large sites.
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// Writing sites of this total size takes a few milliseconds. A larger site counts as this size, and is encoded on the
-/// blocking pool.
-pub(super) const LARGE_SITE_BYTES: u32 = 512 << 10;
+/// Writing sites of this total size takes a few milliseconds. A larger site counts as this size.
+const LARGE_SITE_BYTES: u64 = 512 << 10;
+/// A smaller site counts as this size, because each checkpoint occupies a thread.
+const SMALL_SITE_BYTES: u64 = LARGE_SITE_BYTES / 4;
 
-/// Admits checkpoints in the order of their arrival, weighted by the sizes of their sites.
-pub(crate) struct CheckpointPacing(Semaphore);
+/// Admits checkpoints in the order of their arrival. A permit must be held until its checkpoint ends.
+pub(crate) struct CheckpointPacing {
+    routine: Semaphore,
+    urgent: Semaphore,
+}
 
 impl CheckpointPacing {
-    /// Creates a limit that admits `large_sites` large sites at a time, or more small ones.
+    /// Creates a limit that admits `large_sites` large sites at a time, or more small ones, and twice as many urgent checkpoints.
     pub(crate) fn new(large_sites: usize) -> Self {
-        Self(Semaphore::new(
-            large_sites.max(1) * LARGE_SITE_BYTES as usize,
-        ))
+        let large_sites = large_sites.max(1);
+        Self {
+            routine: Semaphore::new(large_sites * LARGE_SITE_BYTES as usize),
+            urgent: Semaphore::new(2 * large_sites),
+        }
     }
 
-    /// Waits until a site of this size may be written. The permit must be held until the checkpoint ends. Returns `None` once
-    /// the limit is lifted.
+    /// Waits until a site of this size may be written. Returns `None` once the limit is lifted.
     pub(crate) async fn admit(&self, state_bytes: u64) -> Option<SemaphorePermit<'_>> {
-        let permits = self
-            .0
-            .acquire_many(state_bytes.min(LARGE_SITE_BYTES.into()) as u32);
-        permits.await.ok()
+        let permits = state_bytes.clamp(SMALL_SITE_BYTES, LARGE_SITE_BYTES);
+        self.routine.acquire_many(permits as u32).await.ok()
     }
 
-    /// Lifts the limit permanently, for a node that is stopping.
+    /// Like [`Self::admit`], for a checkpoint that must not wait behind the routine ones.
+    pub(crate) async fn admit_urgent(&self) -> Option<SemaphorePermit<'_>> {
+        self.urgent.acquire().await.ok()
+    }
+
+    /// Lifts the limits permanently, for a node that is stopping.
     pub(crate) fn lift(&self) {
-        self.0.close();
+        self.routine.close();
+        self.urgent.close();
     }
 }
 
@@ -59,6 +68,6 @@ mod tests {
     fn limit_is_weighted_by_site_size() {
         assert_eq!(admitted_at_once(1, 1 << 40), 1);
         assert_eq!(admitted_at_once(3, 1 << 20), 3);
-        assert_eq!(admitted_at_once(1, 8 << 10), 64);
+        assert_eq!(admitted_at_once(1, 8 << 10), 4);
     }
 }

@@ -20,6 +20,10 @@ use crate::{
 pub struct ArchiveManifest {
     /// The objects, keyed by path.
     pub objects: Arc<BTreeMap<Bytes, ArchiveObject>>,
+    /// The last applied entry. The list can be ahead of it after a restart, but never behind.
+    pub applied: LogIndex,
+    /// The entry after which a restart would replay the log.
+    pub durable: LogIndex,
     /// The index up to which the objects contain every entry, or `None` if nothing has been archived yet.
     pub archived: Option<LogIndex>,
     /// An object that was prepared in this term or an earlier one and is not in `objects` will never be added. `None`
@@ -79,6 +83,12 @@ impl Partitions {
         Ok(ArchiveManifest {
             objects: Arc::clone(manifest.objects()),
             archived: manifest.archived().map(|row| row.position.index),
+            applied: progress.applied.map(|it| it.index).unwrap_or_default(),
+            durable: progress
+                .durable_index
+                .as_ref()
+                .map(|it| it.position.index)
+                .unwrap_or_default(),
             decided_term,
             removal_progress: Arc::clone(manifest.removal_progress()),
             purges: manifest.purges(),

@@ -228,7 +228,7 @@ impl GenerationBuild {
             let (first, last) = (HourStart(i64::MIN), HourStart(i64::MAX));
             let mut hours = Vec::new();
             let reader = LazyRows::new(&*rows, site);
-            let read = reader.range(SiteRow::Rows(first), SiteRow::Rows(last), &mut |row, _| {
+            let read = reader.keys(SiteRow::Rows(first), SiteRow::Rows(last), &mut |row| {
                 hours.push(row);
                 ControlFlow::Continue(())
             });

@@ -177,7 +177,7 @@ fn all_hours(input: &MirrorRoundInput) -> Result<BTreeMap<SiteHour, LogIndex>, S
     let mut hours = BTreeMap::new();
     let first = GroupKey::Site(SiteGeneration::MIN, SiteRow::Rows(HourStart(i64::MIN)));
     let last = GroupKey::Site(SiteGeneration::MAX, SiteRow::Rows(HourStart(i64::MAX)));
-    input.rows.range(&first, &last, &mut |key, _| {
+    input.rows.keys(&first, &last, &mut |key| {
         if let GroupKey::Site(site, SiteRow::Rows(hour)) = key
             && input.is_active(site)
         {

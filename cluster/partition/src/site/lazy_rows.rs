@@ -42,4 +42,13 @@ impl RowReader for LazyRows<'_> {
     ) -> Result<(), RowReadError> {
         self.reader().range(from, to, visit)
     }
+
+    fn keys(
+        &self,
+        from: SiteRow,
+        to: SiteRow,
+        visit: &mut dyn FnMut(SiteRow) -> ControlFlow<()>,
+    ) -> Result<(), RowReadError> {
+        self.reader().keys(from, to, visit)
+    }
 }

@@ -18,12 +18,13 @@ use actix::{
 };
 use ringtail_checkpoint::{GroupBatch, GroupStore, SiteReader};
 use ringtail_proto::{GroupId, LogIndex, RowWrite, SiteGeneration};
+use ringtail_runtime::spawn_blocking;
 
 use crate::{
     error::SiteError,
     log_source::LogSource,
     machine::SiteMachineState,
-    rows::change_record::{ChangeRecord, PendingVerdicts},
+    rows::change_record::PendingVerdicts,
     scrub::SiteCopy,
     site::{
         entry::{Slice, slices_of},
@@ -173,40 +174,52 @@ impl SiteActor {
         })
     }
 
-    /// Writes rows together with their change records.
-    fn commit(
-        &mut self,
-        record: Option<(ChangeRecord, LogIndex)>,
-        writes: Vec<RowWrite>,
-    ) -> Result<u64, SiteError> {
-        let mut batch = GroupBatch::new();
-        if let Some((mut record, index)) = record {
-            if self.partition.options.is_mirror_enabled {
-                record.record_changes(self.site, &writes);
-            }
-            record.write(self.site, ChangeRecord::checkpoint_row(index), &mut batch);
-            if self.partition.records_changed_hours() {
-                let mut hours = ChangeRecord::default();
-                hours.record_hours(self.site, writes.iter().map(|write| write.row));
-                hours.write(self.site, ChangeRecord::hours_row(index), &mut batch);
-            }
-        }
-        for write in writes {
-            batch.write(self.site, write);
-        }
-        let value_bytes = batch.value_bytes();
-        self.rows.commit(batch)?;
+    /// Runs work on the blocking pool and then finishes it. This actor waits for it, but the others on its thread do not.
+    ///
+    /// A write can wait for hundreds of milliseconds while the store flushes or compacts the rows of any site.
+    fn on_blocking_pool<W: Send + 'static, T: 'static>(
+        &self,
+        stage: &'static str,
+        work: impl FnOnce() -> Result<W, SiteError> + Send + 'static,
+        finish: impl FnOnce(&mut Self, W) -> T + 'static,
+    ) -> ActorResponse<Result<T, SiteError>> {
+        let done = spawn_blocking(work).into_actor(self);
+        ActorResponse::Pending(Box::pin(done.map(move |done, actor, _| {
+            let done = done.map_err(|error| SiteError::Panicked {
+                stage,
+                message: error.to_string(),
+            })?;
+            Ok(finish(actor, done?))
+        })))
+    }
+
+    /// Records that a batch has changed the site's rows.
+    fn record_commit(&mut self, value_bytes: u64) {
         self.revision = self.partition.next_revision();
         self.partition
             .counters
             .value_bytes
             .fetch_add(value_bytes, Ordering::Relaxed);
-        Ok(value_bytes)
     }
 
     fn reader(&self) -> SiteReader {
         SiteReader::new(self.rows.snapshot(), self.site)
     }
+}
+
+/// Adds a site's writes to a batch and commits it. Returns the size of its values.
+fn commit(
+    rows: &dyn GroupStore,
+    mut batch: GroupBatch,
+    site: SiteGeneration,
+    writes: Vec<RowWrite>,
+) -> Result<u64, SiteError> {
+    for write in writes {
+        batch.write(site, write);
+    }
+    let value_bytes = batch.value_bytes();
+    rows.commit(batch)?;
+    Ok(value_bytes)
 }
 
 /// Reads a site's slices in the entries `from..=to` back from the log. Each read is bounded in entries and bytes,
@@ -307,8 +320,15 @@ impl Handler<FinishRewrite> for SiteActor {
             return ActorResponse::Ready(Ok(false));
         }
         // Rollups need no change record, because they are derived from rows that have one.
-        let written = self.commit(None, message.writes);
-        ActorResponse::Ready(written.map(|_| true))
+        let (rows, site) = (Arc::clone(&self.rows), self.site);
+        self.on_blocking_pool(
+            "rewrite",
+            move || commit(&*rows, GroupBatch::new(), site, message.writes),
+            |actor, value_bytes| {
+                actor.record_commit(value_bytes);
+                true
+            },
+        )
     }
 }
 

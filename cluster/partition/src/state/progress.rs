@@ -182,16 +182,17 @@ impl PartitionProgress {
         self.missing_objects.extend(added);
     }
 
-    /// Returns the first entry above the durable index that is archived only in a missing object. Visit objects are
-    /// ignored, because they can be rewritten from the rows.
+    /// Returns the first entry above the durable index that is archived only in a missing object. Visit objects and sealed
+    /// files are ignored, because they are written from the rows.
     pub(crate) fn first_missing_above(&self, durable_index: LogIndex) -> Option<LogIndex> {
         let objects = self.history.manifest.objects();
         let missing_objects = self
             .missing_objects
             .iter()
             .filter_map(|path| objects.get(path));
-        let missing_objects =
-            missing_objects.filter(|object| object.table() != ArchiveTable::Visits);
+        let missing_objects = missing_objects.filter(|object| {
+            !matches!(object.table(), ArchiveTable::Visits | ArchiveTable::Sealed)
+        });
         let missing_objects = missing_objects.filter(|object| object.last_index > durable_index.0);
         let first = missing_objects.map(|object| object.first_index).min()?;
         Some(LogIndex(first.max(durable_index.0 + 1)))

@@ -38,8 +38,6 @@ pub(super) struct AddingMachine {
     pub(super) kills_actor: Arc<AtomicBool>,
     /// Makes the next checkpoint panic.
     pub(super) panics_at_checkpoint: Arc<AtomicBool>,
-    /// The hot state size that each site reports.
-    pub(super) hot_state_bytes: Arc<AtomicU64>,
     /// Runs inside the next checkpoint.
     pub(super) during_checkpoint: CheckpointHook,
     pub(super) loads: AtomicUsize,
@@ -69,7 +67,6 @@ pub(super) struct Adder {
     has_unwritten_rows: bool,
     kills_actor: Arc<AtomicBool>,
     panics_at_checkpoint: Arc<AtomicBool>,
-    hot_state_bytes: Arc<AtomicU64>,
     during_checkpoint: CheckpointHook,
 }
 
@@ -92,7 +89,6 @@ impl AddingMachine {
         Adder {
             kills_actor: self.kills_actor.clone(),
             panics_at_checkpoint: self.panics_at_checkpoint.clone(),
-            hot_state_bytes: self.hot_state_bytes.clone(),
             during_checkpoint: self.during_checkpoint.clone(),
             ..Adder::default()
         }
@@ -111,7 +107,7 @@ impl SiteMachine for AddingMachine {
         assert_ne!(site.site.0, panicking, "injected panic during a load");
         if take_one(&self.failing_loads) {
             let message = "injected read error".to_owned();
-            return Err(RowReadError { message }.into());
+            return Err(RowReadError::Store(message).into());
         }
         if self.finds_damage.swap(false, Ordering::Relaxed) {
             let message = "injected damage".to_owned();
@@ -234,7 +230,6 @@ impl SiteMachineState for Adder {
     fn memory(&self) -> SiteMemory {
         SiteMemory {
             bytes: STATE_BYTES,
-            hot_state_bytes: self.hot_state_bytes.load(Ordering::Relaxed),
             ..SiteMemory::default()
         }
     }

@@ -20,8 +20,8 @@ const CHARACTERS_MAX: usize = 256;
 const QUEUED_MAX: usize = 64;
 /// A quarter of the cores hash passwords.
 const CORES_PER_THREAD: usize = 4;
-/// The niceness of the threads. When all cores are busy, they get about a third of a request thread's time.
-const NICENESS: i32 = 5;
+/// The niceness of the threads. When all cores are busy, they get about a ninth of a request thread's time.
+const NICENESS: i32 = 10;
 /// Words that make a password easier to guess on this service.
 const CONTEXT_WORDS: [&str; 2] = ["ringtail", "analytics"];
 

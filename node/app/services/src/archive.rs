@@ -4,6 +4,7 @@ mod desired_generations;
 mod erased_rows;
 mod former_groups;
 mod removals;
+mod sealing;
 mod store;
 
 use std::{collections::BTreeSet, future::ready, sync::Arc, time::Duration};
@@ -13,11 +14,14 @@ use ringtail_api_model::{
     ArchiveCheckDocument, ArchiveDocument, ArchiveObjectDocument, ArchiveRunDocument,
     GroupArchiveDocument, ObjectCheckDocument,
 };
-use ringtail_archive::{Archive, ArchiveError, TableKind, VerifiedObject, verify};
+use ringtail_archive::{Archive, ArchiveError, TableKind, verify};
 use ringtail_history::Archiver;
 use ringtail_metadata::Scope;
 use ringtail_partition::Partitions;
-use ringtail_proto::{ErrorKind, GroupId, UnixMillis, stored::ArchiveObject};
+use ringtail_proto::{
+    ErrorKind, GroupId, UnixMillis,
+    stored::{ArchiveObject, ArchiveTable},
+};
 use tokio::time::{Instant, sleep};
 
 use crate::{
@@ -29,6 +33,7 @@ use crate::{
 pub use erased_rows::exclusions;
 pub(crate) use erased_rows::index_keys;
 pub(crate) use former_groups::FormerGroups;
+pub use sealing::SealedHistory;
 pub use store::ArchiveService;
 
 /// The maximum number of objects verified concurrently. Each is held in memory.
@@ -99,7 +104,10 @@ impl ArchiveAdminService {
         let verified = stream::iter(objects).map(|object| {
             let (archive, archiver) = (Arc::clone(&archive), self.archive_service.archiver());
             async move {
-                let verified = verify(&archive, &object).await;
+                let verified = match object.table() {
+                    ArchiveTable::Sealed => archive.scrub(&object).await,
+                    _ => verify(&archive, &object).await.map(drop),
+                };
                 // An object that was merged away in the meantime is not an error.
                 let is_relevant = verified.is_ok() || self.is_referenced(&object);
                 is_relevant.then(|| verification_document(verified, archiver.as_deref(), &object))
@@ -164,7 +172,7 @@ fn unreachable_error() -> ApiError {
 /// Returns an object's verification result as JSON. With local archives, a damaged or missing object is scheduled for
 /// repair from another node.
 fn verification_document(
-    verified: Result<VerifiedObject, ArchiveError>,
+    verified: Result<(), ArchiveError>,
     archiver: Option<&Archiver>,
     object: &ArchiveObject,
 ) -> ObjectCheckDocument {
@@ -184,7 +192,10 @@ fn verification_document(
 pub(crate) fn object_document(object: &ArchiveObject) -> ArchiveObjectDocument {
     ArchiveObjectDocument {
         path: String::from_utf8_lossy(&object.path).into_owned(),
-        table: TableKind::from_stored(object.table).map(|table| table.name().to_owned()),
+        table: match object.table() {
+            ArchiveTable::Sealed => Some("sealed".to_owned()),
+            _ => TableKind::from_stored(object.table).map(|table| table.name().to_owned()),
+        },
         rows: object.rows,
         bytes: object.bytes,
         first_index: object.first_index,

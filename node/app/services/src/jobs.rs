@@ -56,8 +56,13 @@ impl NodeServices {
         }
         self.accounts.start_sweep(jobs, deps.actor.clone());
         export_ring_metrics(jobs, self.status.ring.clone());
-        deps.archive
-            .start(jobs, &deps.partitions, &deps.metadata, &deps.peers);
+        deps.archive.start(
+            jobs,
+            &deps.partitions,
+            &deps.metadata,
+            &deps.peers,
+            deps.sealed.clone(),
+        );
         deps.mirror
             .start(jobs, &deps.partitions, &deps.metadata, &deps.raft);
     }

@@ -23,7 +23,7 @@ use crate::{
     accounts::{AccountOptions, AccountService},
     admin::{AdminService, SettingsPusher},
     analyses::AnalysisService,
-    archive::{ArchiveAdminService, ArchiveService},
+    archive::{ArchiveAdminService, ArchiveService, SealedHistory},
     authority::AuthorityService,
     backfill::BackfillTracker,
     backups::{BackupAge, BackupSchedule, BackupService, GroupUploader, PeerBackupService},
@@ -111,6 +111,8 @@ pub struct ServiceDeps {
     pub commit: &'static str,
     /// The settings of scheduled backups, if there are any.
     pub backup_schedule: Option<BackupSchedule>,
+    /// The sealed history.
+    pub sealed: SealedHistory,
     /// The connections to the other nodes.
     pub peers: Peers,
     /// Detects that this node was removed from the ring or is an outdated copy.
@@ -277,6 +279,7 @@ impl NodeServices {
             .add_service(members.restrict(self.setup_checks.server()))
             .add_service(members.restrict(event_streams.server()))
             .add_service(members.restrict(uploads.server()))
+            .add_service(members.restrict(self.deps.archive.sealed_files().server()))
             .add_service(members.restrict(self.scrub.clone().server()))
             .add_service(members.restrict(self.authority.clone().server()));
         match self.deps.archive.objects() {

@@ -177,7 +177,9 @@ impl Forecaster {
         let fitting = spawn_blocking(move || {
             // Hold the permit until the fit ends, even if the caller has stopped waiting.
             let _permit = permit;
-            let fit = model::fit(&series.observations, kind, per_day, horizon);
+            let fit = ringtail_runtime::run_in_background(|| {
+                model::fit(&series.observations, kind, per_day, horizon)
+            });
             (series, fit)
         });
         let (series, mut fit) = fitting.await.map_err(ForecastError::internal)?;

@@ -10,6 +10,7 @@ use ringtail_analytics::SiteView;
 use ringtail_proto::{MemoryBudget, RowReader};
 use ringtail_runtime::{pause_for_urgent, processor_time, run_in_background, run_urgent};
 use ringtail_scan::{Filter, LinkSource, ScanCache, ScanError, ScanLimits, UserLinks};
+use rustix::process::setpriority_process;
 
 use crate::{
     QueryError, ReplicaView, SiteInfo,
@@ -27,6 +28,8 @@ const WINDOW_BYTES_MAX: usize = 64 << 20;
 const FAST_READ_BYTES_MAX: usize = 96 << 20;
 /// The approximate decompressed size of an event without properties.
 const EVENT_BYTES: usize = 48;
+/// The niceness of a tenant that has exceeded its share. Its queries fill every idle moment, so they must yield at once.
+const NICENESS_MAX: i32 = 19;
 const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// A query waits for memory for at most 20 seconds.
 const MEMORY_POLLS_MAX: usize = 1_000;
@@ -223,7 +226,11 @@ impl ReportEngine {
         if has_priority {
             run_urgent(attempt)
         } else {
-            run_in_background(attempt)
+            run_in_background(|| {
+                // If the system refuses, the thread keeps the priority of other background work.
+                _ = setpriority_process(None, NICENESS_MAX);
+                attempt()
+            })
         }
     }
 

@@ -70,7 +70,10 @@ impl From<OutOfMemory> for QueryError {
 
 impl From<StateError> for QueryError {
     fn from(error: StateError) -> Self {
-        Self::State(error.to_string())
+        match error {
+            StateError::Read(error) => Self::Read(error),
+            error => Self::State(error.to_string()),
+        }
     }
 }
 

@@ -14,9 +14,9 @@ use ringtail_proto::Tenant;
 /// A tenant's share is the node's CPU time divided by this number.
 const SHARES: u32 = 4;
 /// The period over which a tenant's CPU time is averaged.
-const BURST: Duration = Duration::from_secs(10);
+const BURST: Duration = Duration::from_secs(4);
 /// The limit on how far ahead `repaid_at` can be. An idle tenant regains its priority after `DEBT_MAX - BURST`.
-const DEBT_MAX: Duration = Duration::from_secs(20);
+const DEBT_MAX: Duration = Duration::from_secs(14);
 /// How long a tenant counts as active after a query. It is long, because queries that are already running keep their priority.
 const ACTIVE_TIME: Duration = Duration::from_hours(1);
 

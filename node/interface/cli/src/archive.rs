@@ -23,7 +23,7 @@ pub struct ArchiveArguments {
 enum Command {
     /// List the archive objects of the groups on this node.
     Ls {
-        /// Print only the object locations, one per line, for use in SQL tools.
+        /// Print only the locations of the Parquet files, one per line, for use in SQL tools.
         #[arg(long)]
         paths: bool,
     },
@@ -80,7 +80,11 @@ async fn list(client: &Client, output: Output, paths: bool) -> Result<(), ExitEr
         let location = archive.body.location.as_deref().unwrap_or_default();
         let location = location.split('?').next().unwrap_or_default();
         let location = location.trim_start_matches("file://").trim_end_matches('/');
-        let paths = objects.iter().map(|object| &object.path);
+        // Query engines read these paths, and cannot read sealed files.
+        let paths = objects
+            .iter()
+            .map(|object| &object.path)
+            .filter(|path| path.ends_with(".parquet"));
         let paths: Vec<String> = paths.map(|path| format!("{location}/{path}")).collect();
         return output.print(&json!(paths), |_| paths.join("\n"));
     }

@@ -1,6 +1,6 @@
 //! Translates the `archive` setting into the options of the archive.
 
-use ringtail_archive::{ArchiveOptions, StoreLocation};
+use ringtail_archive::{ArchiveOptions, SealedReader, StoreLocation};
 use ringtail_history::HistoryOptions;
 use ringtail_membership::data_directory::DataDirectory;
 use ringtail_services::archive::ArchiveService;
@@ -44,4 +44,22 @@ pub(crate) async fn open(
     )
     .await;
     opened.map_err(ExitError::damaged)
+}
+
+/// Creates the reader of the configured archive's sealed files.
+pub(crate) fn sealed_reader(
+    config: &Config,
+    data: &DataDirectory,
+) -> Result<SealedReader, ExitError> {
+    let reader = SealedReader::new(
+        options(config, data)?.as_ref(),
+        data.sealed_cache(),
+        config.history_cache_bytes_max,
+    );
+    reader.map_err(|error| {
+        ExitError::failure(format!(
+            "cannot empty {}: {error}",
+            data.sealed_cache().display()
+        ))
+    })
 }

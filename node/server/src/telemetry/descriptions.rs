@@ -585,6 +585,14 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "Responses from other nodes that matched no pending request.",
     ),
     (
+        "ringtail_sealed_bytes_total",
+        "Bytes of rows that have left this node's store for sealed files.",
+    ),
+    (
+        "ringtail_sealed_read_failures_total",
+        "Reads of a row that failed because its sealed file was missing, damaged or unreachable.",
+    ),
+    (
         "ringtail_sql_connections",
         "Clients connected by the Postgres protocol.",
     ),

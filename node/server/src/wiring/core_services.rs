@@ -2,7 +2,6 @@
 
 use std::{net::TcpListener, sync::Arc, time::Duration};
 
-use ringtail_checkpoint::CheckpointStore;
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_membership::{
     MembershipGuard, bootstrap, check_advertised, check_feature_level, check_recorded_time,
@@ -17,6 +16,7 @@ use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_proto::UnixMillis;
 use ringtail_raft::{Channels, PeerTransport, RaftNode, RaftOptions, SnapshotStaging, TailLimits};
 use ringtail_runtime::Clock;
+use ringtail_sealed::SealedStore;
 use ringtail_services::archive::ArchiveService;
 
 use super::{
@@ -25,7 +25,7 @@ use super::{
     store_replacement::{StoreReplacement, remove_leftovers},
 };
 use crate::{
-    config::Config,
+    config::{Config, archive::sealed_reader},
     exit::{ExitError, exit_error},
     faults::InjectedFault,
 };
@@ -40,7 +40,7 @@ pub(super) struct CoreServices {
     pub(super) credentials: Arc<NodeCredentials>,
     pub(super) peers: Peers,
     pub(super) membership_guard: Arc<MembershipGuard>,
-    pub(super) store: Arc<dyn CheckpointStore>,
+    pub(super) store: Arc<SealedStore>,
     pub(super) raft: Arc<RaftNode>,
     pub(super) metadata: Metadata,
 }
@@ -73,6 +73,7 @@ impl CoreServices {
         let (store, log) =
             open_storage(config, &opener, &membership_guard, &staging, archive).await?;
         let (store, machine) = store.accept(data);
+        let store = Arc::new(SealedStore::new(store, sealed_reader(config, data)?));
         let raft = start_raft(config, data, &peers, log, staging, fault)?;
         check_recorded_time(data.path(), &*clock);
         let metadata = open_metadata(&raft, machine, &peers, &clock).await?;

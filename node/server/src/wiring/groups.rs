@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ringtail_checkpoint::CheckpointStore as _;
 use ringtail_log::LocalDisk;
 use ringtail_membership::{
     DiscardedReplicas, OrphanedGroups, ReplicaManager, SuspendedReplicas,
@@ -79,7 +80,7 @@ async fn open_partitions(
         ..PartitionOptions::default()
     };
     let deps = ringtail_partition::PartitionDeps {
-        store: core.fault.store(Arc::clone(&core.store)),
+        store: core.fault.store(core.store.clone()),
         log: Arc::clone(log),
         clock: Arc::clone(&core.clock),
         spawner: ArbiterSpawner::new(config.threads).map_err(ExitError::failure)?,

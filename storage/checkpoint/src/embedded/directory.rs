@@ -84,12 +84,6 @@ pub(super) fn journal_path(engine: &Path, number: u64) -> PathBuf {
     engine.join(format!("{number}{ENGINE_JOURNAL}"))
 }
 
-/// Opens the journal that the engine writes. The engine has synced each earlier one before it created the next.
-pub(super) fn open_newest_journal(engine: &Path) -> io::Result<File> {
-    let newest = journal_numbers(engine)?.pop_last().unwrap_or_default();
-    File::open(journal_path(engine, newest))
-}
-
 /// Replaces the engine's journal with an empty one for the next open. The tables must already hold all rows. After a
 /// failed write or sync the journal may have a gap, and rows after it would be lost. The old files may still be open.
 pub(super) fn reset_journal(engine: &Path) -> io::Result<()> {

@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    path::{Path, PathBuf},
+    path::Path,
     sync::Arc,
     thread,
     time::{Duration, Instant},
@@ -10,13 +10,15 @@ use std::{
 
 use bytes::Bytes;
 use fjall::{
-    AbstractTree as _, CompressionType, Database, Keyspace, KeyspaceCreateOptions, PersistMode,
-    Snapshot, config::PartitioningPolicy,
+    AbstractTree as _, CompressionType, Database, Keyspace, KeyspaceCreateOptions, Snapshot,
+    config::PartitioningPolicy,
 };
 use parking_lot::{Mutex, RwLock};
 use ringtail_proto::GroupId;
 
-use super::{EmbeddedOptions, compaction_space::CompactionSpace, directory, generations};
+use super::{
+    EmbeddedOptions, compaction_space::CompactionSpace, generations, journal_sync::JournalSync,
+};
 use crate::{FreeSpace, StoreError};
 
 /// New values by encoded key. `None` deletes the row.
@@ -28,7 +30,7 @@ const RUNS_MAX: usize = 30;
 /// An open database. Dropping it closes it.
 pub(super) struct Engine {
     pub(super) database: Database,
-    path: PathBuf,
+    journal_sync: JournalSync,
     pub(super) compaction_space: Arc<CompactionSpace>,
     /// The keyspaces opened so far, by group and generation.
     keyspaces: RwLock<BTreeMap<(GroupId, u64), Keyspace>>,
@@ -65,7 +67,7 @@ impl Engine {
             .open()?;
         Ok(Self {
             database,
-            path: path.into(),
+            journal_sync: JournalSync::new(path),
             compaction_space,
             keyspaces: RwLock::default(),
             memtable_bytes_max: options.memtable_bytes_max,
@@ -137,16 +139,9 @@ impl Engine {
         writes.commit()
     }
 
-    /// Makes all earlier writes durable. Unlike the engine's own sync, it does not block other writers, which include the sites' actors.
+    /// Makes all earlier writes durable, without blocking other writers.
     pub(super) fn sync_journal(&self) -> fjall::Result<()> {
-        self.database.persist(PersistMode::Buffer)?;
-        // Opening fails if the process has too many open files, which must not stop the store.
-        let Ok(journal) = directory::open_newest_journal(&self.path) else {
-            return self.database.persist(PersistMode::SyncData);
-        };
-        journal.sync_data()?;
-        // The system may have reported a lost write only to the engine, which then fails this call.
-        self.database.persist(PersistMode::Buffer)
+        self.journal_sync.run(&self.database)
     }
 
     /// Applies the changes to the memtable only, for use after the engine has stopped writing. This is the step that

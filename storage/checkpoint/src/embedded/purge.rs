@@ -34,6 +34,7 @@ impl SharedStoreState {
     /// Returns true if no file still holds a value of these groups that was removed or replaced before the call. Fails before writing
     /// anything unless there is space for a second copy of the largest of them.
     pub(super) fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError> {
+        let _purging = self.purging.lock();
         let engine = self.engine()?;
         self.check_free_space(&engine)?;
         let mut compacted = engine.all_keyspaces();

@@ -2,41 +2,73 @@
 
 use std::sync::{Arc, atomic::Ordering};
 
-use actix::{Handler, WrapFuture as _, fut::ActorFutureExt as _};
-use ringtail_checkpoint::GroupStore;
-use ringtail_proto::{RowWrite, SiteGeneration, SiteRow};
-use ringtail_runtime::spawn_blocking;
+use actix::Handler;
+use ringtail_checkpoint::{GroupBatch, GroupStore};
+use ringtail_proto::{LogIndex, RowWrite, SiteGeneration, SiteRow};
 
-use super::{Checkpoint, CheckpointSummary, SiteActor, catch_panic, response::ActorResponse};
-use crate::{error::SiteError, machine::SiteMachineState, site::lazy_rows::LazyRows};
+use super::{
+    Checkpoint, CheckpointSummary, SiteActor, catch_panic, commit, response::ActorResponse,
+};
+use crate::{
+    error::SiteError, machine::SiteMachineState, rows::change_record::ChangeRecord,
+    site::lazy_rows::LazyRows, state::context::PartitionContext,
+};
 
 const STAGE: &str = "checkpoint";
 
-/// The encoding of a checkpoint, which can run on any thread. It owns the site's state, so a failure discards the state.
-struct CheckpointEncoding {
+/// A checkpoint that can be written on any thread. It owns the site's state, so a failure discards the state.
+struct PendingCheckpoint {
     site: SiteGeneration,
+    partition: Arc<PartitionContext>,
     state: Box<dyn SiteMachineState>,
     rows: Arc<dyn GroupStore>,
+    record: ChangeRecord,
     keeps_hot_state: bool,
 }
 
-/// The rows of a checkpoint, and the state that is valid once they are written.
-struct EncodedCheckpoint {
+/// The state after a checkpoint, and what was written.
+struct WrittenCheckpoint {
     state: Box<dyn SiteMachineState>,
-    writes: Vec<RowWrite>,
+    summary: CheckpointSummary,
 }
 
-impl CheckpointEncoding {
-    fn run(self) -> Result<EncodedCheckpoint, SiteError> {
-        let (mut state, rows) = (self.state, LazyRows::new(&*self.rows, self.site));
+impl PendingCheckpoint {
+    fn write(mut self) -> Result<WrittenCheckpoint, SiteError> {
         let writes = catch_panic(STAGE, || {
+            let rows = LazyRows::new(&*self.rows, self.site);
             if self.keeps_hot_state {
-                state.checkpoint(&rows)
+                self.state.checkpoint(&rows)
             } else {
-                state.checkpoint_and_unload(&rows)
+                self.state.checkpoint_and_unload(&rows)
             }
         })?;
-        Ok(EncodedCheckpoint { state, writes })
+        let batch = self.change_records(self.state.applied(), &writes);
+        let summary = CheckpointSummary {
+            rows: writes.len(),
+            has_hour_rollups: writes
+                .iter()
+                .any(|write| matches!(write.row, SiteRow::HourRollup(..))),
+            value_bytes: commit(&*self.rows, batch, self.site, writes)?,
+        };
+        Ok(WrittenCheckpoint {
+            state: self.state,
+            summary,
+        })
+    }
+
+    /// Returns a batch with the change records of the writes.
+    fn change_records(&mut self, index: LogIndex, writes: &[RowWrite]) -> GroupBatch {
+        let (mut record, mut batch) = (std::mem::take(&mut self.record), GroupBatch::new());
+        if self.partition.options.is_mirror_enabled {
+            record.record_changes(self.site, writes);
+        }
+        record.write(self.site, ChangeRecord::checkpoint_row(index), &mut batch);
+        if self.partition.records_changed_hours() {
+            let mut hours = ChangeRecord::default();
+            hours.record_hours(self.site, writes.iter().map(|write| write.row));
+            hours.write(self.site, ChangeRecord::hours_row(index), &mut batch);
+        }
+        batch
     }
 }
 
@@ -52,66 +84,54 @@ impl SiteActor {
 
     fn checkpoint(&mut self) -> Result<CheckpointSummary, SiteError> {
         match self.begin_checkpoint()? {
-            Some(encoding) => self.finish_checkpoint(encoding.run()?),
+            Some(pending) => Ok(self.finish_checkpoint(pending.write()?)),
             None => Ok(CheckpointSummary::default()),
         }
     }
 
-    /// Encodes the checkpoint on the blocking pool. This actor waits for it, but the others on its thread do not.
     fn checkpoint_on_blocking_pool(
         &mut self,
     ) -> ActorResponse<Result<CheckpointSummary, SiteError>> {
-        let encoding = match self.begin_checkpoint() {
-            Ok(Some(encoding)) => encoding,
-            Ok(None) => return ActorResponse::Ready(Ok(CheckpointSummary::default())),
-            Err(error) => return ActorResponse::Ready(Err(error)),
-        };
-        let encoded = spawn_blocking(|| encoding.run()).into_actor(self);
-        ActorResponse::Pending(Box::pin(encoded.map(|encoded, actor, _| {
-            let encoded = encoded.map_err(|error| SiteError::Panicked {
-                stage: STAGE,
-                message: error.to_string(),
-            })?;
-            actor.finish_checkpoint(encoded?)
-        })))
+        match self.begin_checkpoint() {
+            Ok(Some(pending)) => {
+                self.on_blocking_pool(STAGE, || pending.write(), Self::finish_checkpoint)
+            }
+            Ok(None) => ActorResponse::Ready(Ok(CheckpointSummary::default())),
+            Err(error) => ActorResponse::Ready(Err(error)),
+        }
     }
 
     /// Takes the state out of the actor. Returns `None` if the site is clean.
-    fn begin_checkpoint(&mut self) -> Result<Option<CheckpointEncoding>, SiteError> {
+    fn begin_checkpoint(&mut self) -> Result<Option<PendingCheckpoint>, SiteError> {
         if self.status.read().dirty_since.is_none() {
             return Ok(None);
         }
         // Check for free space first, because a rejected write discards the in-memory state.
         self.rows.check_free_space()?;
         let keeps_hot_state = self.should_keep_hot_state();
-        Ok(Some(CheckpointEncoding {
+        Ok(Some(PendingCheckpoint {
             site: self.site,
+            partition: Arc::clone(&self.partition),
+            record: self.verdicts.to_change_record(),
             state: self.take_state(STAGE)?,
             rows: Arc::clone(&self.rows),
             keeps_hot_state,
         }))
     }
 
-    /// Writes the rows and returns the state to the actor.
+    /// Returns the state to the actor.
     fn finish_checkpoint(
         &mut self,
-        EncodedCheckpoint { state, writes }: EncodedCheckpoint,
-    ) -> Result<CheckpointSummary, SiteError> {
-        let is_hour_rollup = |write: &RowWrite| matches!(write.row, SiteRow::HourRollup(..));
-        let (rows, has_hour_rollups) = (writes.len(), writes.iter().any(is_hour_rollup));
-        let record = self.verdicts.to_change_record();
-        let value_bytes = self.commit(Some((record, state.applied())), writes)?;
+        WrittenCheckpoint { state, summary }: WrittenCheckpoint,
+    ) -> CheckpointSummary {
+        self.record_commit(summary.value_bytes);
         self.state = Some(state);
         self.poisoned.clear();
         self.verdicts.clear();
         self.publish_status();
         let checkpoints = &self.partition.counters.checkpoints;
         checkpoints.fetch_add(1, Ordering::Relaxed);
-        Ok(CheckpointSummary {
-            rows,
-            value_bytes,
-            has_hour_rollups,
-        })
+        summary
     }
 }
 

@@ -32,6 +32,7 @@ impl SiteActor {
             SiteError::Panicked { .. } | SiteError::Machine(SiteMachineError::Damaged { .. }) => {
                 true
             }
+            error if error.lacks_sealed_file() => true,
             SiteError::Machine(SiteMachineError::Read(_)) => {
                 self.partition.deps.store.is_damaged(group)
             }

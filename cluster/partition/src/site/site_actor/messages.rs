@@ -54,9 +54,9 @@ impl ViewAt<Box<dyn Any + Send + Sync>> {
 /// Writes the state to the store if it is dirty.
 #[derive(Clone, Copy)]
 pub(crate) enum Checkpoint {
-    /// The rows are encoded on the actor's thread.
+    /// The rows are encoded and written on the actor's thread.
     OnActorThread,
-    /// The rows are encoded on the blocking pool. The sender must limit how many of these run at a time.
+    /// The rows are encoded and written on the blocking pool. The sender must limit how many of these run at a time.
     OnBlockingPool,
 }
 

@@ -1,4 +1,4 @@
-//! An actor response that is either ready or waiting for a log read or a checkpoint.
+//! An actor response that is either ready or waiting for a log read or a write.
 
 use actix::{
     AsyncContext as _, Context, Message,

@@ -11,7 +11,8 @@ use ringtail_archive::{Archive, ArchiveError, ArchiveOptions};
 use ringtail_checkpoint::DiskFreeSpace;
 use ringtail_history::{
     ArchiveBacklog, Archiver, BuildProgress, DesiredGenerations, FreeSpaceGuard, GenerationBuilder,
-    GenerationReconciler, HistoryError, HistoryOptions, ObjectsService, PeerObjects, SiteHistory,
+    GenerationReconciler, HistoryError, HistoryOptions, ObjectsService, PeerObjects,
+    SealedFilesService, Sealing, SiteHistory,
 };
 use ringtail_membership::{
     MissingArchiveFiles,
@@ -24,7 +25,11 @@ use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteGeneration, SiteId, store
 use ringtail_runtime::JobRunner;
 use tokio::sync::watch;
 
-use super::{desired_generations::MetadataGenerations, removals::MetadataRemovals};
+use super::{
+    desired_generations::MetadataGenerations,
+    removals::MetadataRemovals,
+    sealing::{MetadataSealing, SealedHistory},
+};
 use crate::retention::ExpiredSites;
 
 /// The interval between attempts to open an unreachable archive.
@@ -231,6 +236,13 @@ impl ArchiveService {
         Some(ObjectsService { archive })
     }
 
+    /// Returns the service that releases sealed files for the leaders.
+    pub(crate) fn sealed_files(&self) -> SealedFilesService {
+        SealedFilesService {
+            archiver: Arc::clone(&self.archiver),
+        }
+    }
+
     /// Starts the generation reconciler. If an archive is configured, also opens it and starts the archiver and the
     /// generation builder.
     pub fn start(
@@ -239,26 +251,20 @@ impl ArchiveService {
         partitions: &Arc<Partitions>,
         metadata: &Metadata,
         peers: &Peers,
+        sealed: SealedHistory,
     ) {
         let metadata_view = metadata.view();
         let desired: Arc<dyn DesiredGenerations> = Arc::new(MetadataGenerations::new(
             metadata_view,
             Arc::clone(partitions),
         ));
-        let options = self.history.clone();
         let reconciler = GenerationReconciler::new(
             Arc::clone(partitions),
             Arc::clone(&desired),
-            options.clone(),
+            self.history.clone(),
         );
         jobs.spawn("generation reconciler", Arc::new(reconciler).run());
-        self.start_archiving(
-            jobs,
-            partitions,
-            (desired, metadata.clone()),
-            peers,
-            options,
-        );
+        self.start_archiving(jobs, partitions, (desired, metadata.clone()), peers, sealed);
     }
 
     fn start_archiving(
@@ -267,7 +273,7 @@ impl ArchiveService {
         partitions: &Arc<Partitions>,
         (desired, metadata): (Arc<dyn DesiredGenerations>, Metadata),
         peers: &Peers,
-        options: HistoryOptions,
+        sealed: SealedHistory,
     ) {
         let Some(location) = self.options.clone() else {
             return;
@@ -279,6 +285,17 @@ impl ArchiveService {
             expired_sites: self.expired_sites.clone(),
             partitions: Arc::clone(&partitions),
         };
+        let sealing = Sealing {
+            store: sealed.store,
+            policy: Arc::new(MetadataSealing {
+                node: sealed.node,
+                after_days: sealed.after_days,
+                metadata_view: metadata.view(),
+                partitions: Arc::clone(&partitions),
+            }),
+            peers: peers.clone(),
+        };
+        let options = self.history.clone();
         jobs.spawn("archive", async move {
             let archive = archive_service.wait_until_open(&location).await;
             let peers = Arc::new(PeerObjects { peers });
@@ -288,7 +305,8 @@ impl ArchiveService {
                 peers,
                 options.clone(),
             )
-            .with_removals(Arc::new(removals));
+            .with_removals(Arc::new(removals))
+            .with_sealing(sealing);
             if let Some(disk_limit) = archive_service.disk_limit() {
                 archiver = archiver.with_space_guard(disk_limit);
             }

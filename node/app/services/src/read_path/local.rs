@@ -7,7 +7,7 @@ use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, NodeId, SiteGeneration, SiteId};
 use ringtail_query::ReadPosition;
 use ringtail_raft::{Group, RaftError, RaftNode};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::{Freshness, LocalView, MergePolicy, SMALL_READ_TIMEOUT, SiteViewAt};
 use crate::error::ApiError;
@@ -18,6 +18,11 @@ const CONTACT_AGE_MAX: Duration = Duration::from_secs(1);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(500);
 /// The same for a read that has already waited for a fresh replica.
 const LAST_RESORT_TIMEOUT: Duration = Duration::from_millis(50);
+
+/// The wait for committed entries after which a read checks whether any of them concerns its site.
+const INSPECTION_DELAY: Duration = Duration::from_millis(3);
+/// The maximum number of entries that this check reads. An overloaded replica has more, and must not get further work.
+const INSPECTED_ENTRIES_MAX: u64 = 32;
 
 /// The maximum number of entries by which a consistency token may be ahead of the replica for the read to wait.
 const AHEAD_ENTRIES_MAX: u64 = 10_000;
@@ -59,7 +64,8 @@ impl LocalReplicas {
     /// Returns a view of a site's serving generation.
     pub async fn view(&self, site: SiteId, freshness: Freshness) -> Result<LocalView, ApiError> {
         let (group, is_fresh) = self.checked_replica(self.group_of(site), freshness)?;
-        let is_fresh = is_fresh & catch_up_for_read(&group, LogIndex(0), freshness).await?;
+        let is_fresh = is_fresh
+            & catch_up_for_site(&self.partitions, &group, site, LogIndex(0), freshness).await?;
         let at = self.partitions.view(self.serving(site)).await?;
         Ok(LocalView { at, is_fresh })
     }
@@ -79,7 +85,15 @@ impl LocalReplicas {
     ) -> Result<LocalView, ApiError> {
         let site = generation.site;
         let (group, is_fresh) = self.checked_replica(self.group_of(site), freshness)?;
-        let is_fresh = is_fresh & catch_up_for_read(&group, read_position.index, freshness).await?;
+        let is_fresh = is_fresh
+            & catch_up_for_site(
+                &self.partitions,
+                &group,
+                site,
+                read_position.index,
+                freshness,
+            )
+            .await?;
         let mut at: SiteViewAt = self.partitions.view(generation).await?;
         if !ReadPosition::new(at.index, &at.view).includes(read_position) {
             if merge_policy == MergePolicy::Never {
@@ -191,6 +205,33 @@ async fn catch_up_for_read(
     Ok(caught_up.is_ok())
 }
 
+/// Like [`catch_up_for_read`], but does not wait for entries of other sites, which a long checkpoint of one of them can delay.
+async fn catch_up_for_site(
+    partitions: &Partitions,
+    group: &Group,
+    site: SiteId,
+    index: LogIndex,
+    freshness: Freshness,
+) -> Result<bool, ApiError> {
+    let committed = committed_index(group);
+    let is_site_current = async {
+        sleep(INSPECTION_DELAY).await;
+        let applied = group.applied().map(|position| position.index);
+        let applied =
+            applied.filter(|it| *it >= index && it.0 + INSPECTED_ENTRIES_MAX >= committed.0)?;
+        let (slices, last) = partitions
+            .logged_slices(site, applied, committed)
+            .await
+            .ok()?;
+        Some(slices.is_empty() && last == committed)
+    };
+    tokio::select! {
+        biased;
+        is_fresh = catch_up_for_read(group, index, freshness) => is_fresh,
+        Some(true) = is_site_current => Ok(true),
+    }
+}
+
 fn committed_index(group: &Group) -> LogIndex {
     group
         .committed()
@@ -234,18 +275,26 @@ mod tests {
     use std::pin::pin;
 
     use ringtail_cluster_testkit::{APPLY_LOCK, BLOCKED_VISITOR, PartitionNode};
-    use tokio::time::sleep;
 
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn overloaded_replica_serves_a_stale_read_as_a_last_resort() {
+    async fn a_blocked_site_is_read_stale_as_a_last_resort_and_its_neighbour_fresh() {
         let directory = tempfile::tempdir().unwrap();
         let node = PartitionNode::start(directory.path()).await;
         let group = node.partitions.slots().group_of(SiteId(1));
         let group = node.partitions.group(group).unwrap();
         node.submit(1, 1).await;
-        let read = async |index, freshness| catch_up_for_read(&group, index, freshness).await.ok();
+        let read_site = async |site, index, freshness| {
+            catch_up_for_site(&node.partitions, &group, site, index, freshness)
+                .await
+                .ok()
+        };
+        let read = async |index, freshness| read_site(SiteId(1), index, freshness).await;
+        let neighbour = (2..)
+            .map(SiteId)
+            .find(|it| node.partitions.slots().group_of(*it) == group.id())
+            .unwrap();
         let site = SiteGeneration::first(SiteId(1));
         let applied = node.partitions.view::<u64>(site).await.unwrap().index;
 
@@ -256,6 +305,14 @@ mod tests {
             }
             assert_eq!(read(applied, Freshness::Fresh).await, None);
             assert_eq!(read(applied, Freshness::Any).await, Some(false));
+            assert_eq!(
+                read_site(neighbour, applied, Freshness::Fresh).await,
+                Some(true)
+            );
+            assert_eq!(
+                read_site(neighbour, LogIndex(applied.0 + 1), Freshness::Fresh).await,
+                None
+            );
             let unknown = LogIndex(applied.0 + 2);
             assert_eq!(read(unknown, Freshness::Any).await, None);
             let mut pending = pin!(read(LogIndex(applied.0 + 1), Freshness::Any));

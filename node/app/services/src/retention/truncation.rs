@@ -96,7 +96,7 @@ fn hours_with_visits(at: &ViewAt<SiteView>) -> Result<Vec<HourStart>, ApiError> 
     let first = SiteRow::HourRollup(HourStart(at.view.expiry().deleted_before().0));
     let last = SiteRow::HourRollup(HourStart(i64::MAX));
     let mut hours = Vec::new();
-    let read = at.reader.range(first, last, &mut |row, _| {
+    let read = at.reader.keys(first, last, &mut |row| {
         if let SiteRow::HourRollup(hour) = row {
             hours.push(hour);
         }

@@ -76,7 +76,7 @@ impl ScrubService {
             let copy = timeout(MARKER_TIMEOUT, copy).await;
             let copy = copy.ok().and_then(Result::ok).ok_or_else(late)?;
             let reply = spawn_background(move || hash(copy, has_sites, commit)).await;
-            reply.map_err(|_| Status::unavailable("the node is stopping"))
+            reply.map_err(|_| Status::unavailable("the node is stopping"))?
         };
         Ok(hashing.boxed())
     }
@@ -102,15 +102,25 @@ impl ScrubService {
     }
 }
 
-fn hash(copy: PartitionCopy, has_sites: bool, commit: &str) -> peer::HashSitesReply {
+fn hash(
+    copy: PartitionCopy,
+    has_sites: bool,
+    commit: &str,
+) -> Result<peer::HashSitesReply, Status> {
     let (started, index) = (Instant::now(), copy.index.0);
     let hashes = if has_sites {
         let hashes = copy.hashes().into_iter().map(|(site, hash)| {
+            // A replica without a hash would count as damaged.
+            if let Err(error) = &hash
+                && error.lacks_sealed_file()
+            {
+                return Err(Status::unavailable(error.to_string()));
+            }
             let hash = hash
                 .inspect_err(|error| tracing::warn!(%site, %error, "scrub: cannot hash a site"));
-            site_hash(site.site.0, site.generation.0, hash.ok())
+            Ok(site_hash(site.site.0, site.generation.0, hash.ok()))
         });
-        hashes.collect()
+        hashes.collect::<Result<_, _>>()?
     } else {
         let mut hasher = blake3::Hasher::new();
         for object in copy.objects.values() {
@@ -122,12 +132,12 @@ fn hash(copy: PartitionCopy, has_sites: bool, commit: &str) -> peer::HashSitesRe
             Some((*hasher.finalize().as_bytes()).into()),
         )]
     };
-    peer::HashSitesReply {
+    Ok(peer::HashSitesReply {
         index,
         commit: commit.to_owned(),
         hashes,
         took_micros: started.elapsed().as_micros() as u64,
-    }
+    })
 }
 
 pub(super) fn site_hash(site: u64, generation: u32, hash: Option<ReplicaHash>) -> peer::SiteHash {

@@ -69,7 +69,7 @@ pub fn roll_up(
             break;
         }
         let is_over = month.end <= hot_from;
-        if has_all_days && is_over && rows.get(month_row(month, Dimension::Total))?.is_none() {
+        if has_all_days && is_over && !rows.contains(month_row(month, Dimension::Total))? {
             roll_up_month(rows, zone, month, &mut pass.writes)?;
         }
         from = month.end;
@@ -133,7 +133,7 @@ impl RollUpPass<'_> {
             if day.end > end {
                 return Ok(has_all);
             }
-            if self.rows.get(day_row(day, Dimension::Total))?.is_none() {
+            if !self.rows.contains(day_row(day, Dimension::Total))? {
                 if self.days_left == 0 {
                     return Ok(false);
                 }
@@ -235,7 +235,7 @@ pub fn remove_rollups_covering(
         ),
     ];
     for (from, to) in spans {
-        rows.range(from, to, &mut |row, _| {
+        rows.keys(from, to, &mut |row| {
             writes.push(RowWrite { row, value: None });
             ControlFlow::Continue(())
         })?;

@@ -109,19 +109,19 @@ impl ImportedLines {
             }
         }
         let last = ImportPeriod::containing(leader_time).previous().previous();
-        let mut remove = |row, _| {
+        let mut remove = |row| {
             writes.push(RowWrite { row, value: None });
             ControlFlow::Continue(())
         };
         let first = HourStart(i64::MIN);
-        rows.range(
+        rows.keys(
             SiteRow::Lines(first, first),
             row(last, HourStart(i64::MAX)),
             &mut remove,
         )?;
         if let Some(last) = last_closed {
             let [first, last] = [first, last].map(|hour| row(ImportPeriod::PERMANENT, hour));
-            rows.range(first, last, &mut remove)?;
+            rows.keys(first, last, &mut remove)?;
         }
         Ok(())
     }

@@ -249,16 +249,16 @@ impl SiteState {
             return Ok(());
         }
         let mut changes: BTreeMap<SiteRow, Option<Bytes>> = BTreeMap::new();
-        let mut remove = |row, _| {
+        let mut remove = |row| {
             changes.insert(row, None);
             ControlFlow::Continue(())
         };
         let last_deleted = HourStart(applied.deleted_before().0.saturating_sub(HOUR_MS));
         let (first, last) = (SiteRow::Rows(FIRST), SiteRow::Rows(last_deleted));
-        rows.range(first, last, &mut remove)?;
+        rows.keys(first, last, &mut remove)?;
         let last_expired = HourStart(applied.expired_before.0 - 1);
         let (first, last) = (SiteRow::HourRollup(from), SiteRow::HourRollup(last_expired));
-        rows.range(first, last, &mut remove)?;
+        rows.keys(first, last, &mut remove)?;
         let totals = std::mem::take(&mut self.expiry.totals).into_iter();
         changes.extend(totals.map(|(hour, total)| (SiteRow::HourRollup(hour), Some(total))));
 

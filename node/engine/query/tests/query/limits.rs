@@ -1,7 +1,12 @@
 //! Queries that exceed limits or are cancelled.
 
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::{
+    sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
+    thread,
+    time::{Duration, Instant},
+};
 
+use ringtail_proto::Tenant;
 use ringtail_query::QueryError;
 use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
@@ -112,4 +117,44 @@ fn the_patterns_of_a_query_share_one_limit_and_count_against_the_memory() {
         site.try_query(&with(r"\pL{8}", 1)),
         Err(QueryError::MemoryInUse)
     ));
+}
+
+/// Runs a report, and returns true if the engine has moved it to a thread with a low priority.
+fn runs_in_background(site: &TestSite) -> bool {
+    static REPORTS: AtomicUsize = AtomicUsize::new(0);
+    let (caller, has_moved, mut report) = (
+        thread::current().id(),
+        AtomicBool::new(false),
+        pages_by_source(),
+    );
+    // The new value keeps the result out of the cache.
+    report["filters"] = json!([[
+        "is_not",
+        "event:page",
+        [REPORTS.fetch_add(1, Relaxed).to_string()]
+    ]]);
+    let is_cancelled = || {
+        has_moved.fetch_or(thread::current().id() != caller, Relaxed);
+        false
+    };
+    site.try_query_cancellable(&report, &is_cancelled).unwrap();
+    has_moved.into_inner()
+}
+
+#[test]
+fn only_the_reports_of_a_busy_tenant_lose_their_priority() {
+    let (mut site, deadline) = (site(), Instant::now() + Duration::from_secs(120));
+    assert!(!runs_in_background(&site));
+    let quiet = std::mem::replace(&mut site.info.tenant, Tenant::Team(1));
+    thread::scope(|scope| {
+        for _ in 0..48 {
+            scope.spawn(|| {
+                while !runs_in_background(&site) {
+                    assert!(Instant::now() < deadline, "the tenant keeps its priority");
+                }
+            });
+        }
+    });
+    site.info.tenant = quiet;
+    assert!(!runs_in_background(&site));
 }

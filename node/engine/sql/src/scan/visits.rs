@@ -129,7 +129,7 @@ fn stored_hours(
     let mut hours = BTreeSet::new();
     let read = snapshot
         .reader
-        .range(SiteRow::Rows(from), SiteRow::Rows(to), &mut |row, _| {
+        .keys(SiteRow::Rows(from), SiteRow::Rows(to), &mut |row| {
             if let SiteRow::Rows(hour) = row {
                 hours.insert(hour);
             }

@@ -20,6 +20,8 @@ const PASSWORD: &str = "plum orbit lantern";
 const SITES_PER_TEAM: usize = 250;
 const BATCH_EVENTS: usize = 20;
 const FILL_BATCH_EVENTS: usize = 1_000;
+/// The pause after each of these batches. Without it, a fast machine exceeds the site's rate limit.
+const FILL_PAUSE: Duration = Duration::from_millis(100);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The time limit for a response's head, and for each further part of its body.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -160,6 +162,7 @@ impl SiteClient {
                 .post(format!("{}/v1/events", self.url))
                 .bearer_auth(&self.key);
             checked(request.json(&json!({"site": site, "events": batch}))).await?;
+            sleep(FILL_PAUSE).await;
         }
         // Most of the events are late, and reports include them only after a checkpoint.
         let query = json!({"site_id": site, "date_range": "all", "metrics": ["events"]});

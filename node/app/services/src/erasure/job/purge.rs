@@ -13,7 +13,7 @@ use ringtail_metadata::{
     ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, METADATA_GROUP, MetadataCommand,
 };
 use ringtail_proto::{Feature, Generation, GroupId, NodeId, SiteGeneration, SiteId};
-use ringtail_runtime::spawn_blocking;
+use ringtail_runtime::{run_in_background, spawn_blocking};
 
 use super::{ErasureError, ErasureJob, log_failure};
 use crate::{archive::exclusions, log_flush::flush_logs};
@@ -139,7 +139,13 @@ impl ErasureJob {
                 }
                 is_purged
             }
-            ErasureLocation::Archive => self.is_archive_purged(group, erasure).await?,
+            ErasureLocation::Archive => {
+                let is_purged = self.is_archive_purged(group, erasure).await?;
+                if is_purged && let Some(archiver) = self.archive_service.archiver() {
+                    archiver.purge_sealed_cache(group);
+                }
+                is_purged
+            }
             ErasureLocation::Mirror => {
                 let (site, desired) = (erasure.site, self.desired_generations(erasure.site));
                 let before = erasure.cleared.get(&self.node);
@@ -382,7 +388,8 @@ impl ErasureJob {
         let slots = self.partitions.slots();
         let groups = due.iter().map(|erasure| slots.group_of(erasure.site));
         let groups: Vec<GroupId> = groups.chain([METADATA_GROUP]).collect();
-        let purged = spawn_blocking(move || store.purge_removed(&groups)).await;
+        let purged =
+            spawn_blocking(move || run_in_background(|| store.purge_removed(&groups))).await;
         let purged = purged.map_err(|_| ErasureError::Stopping)?;
         self.node_health.set_erasure_required_bytes(match &purged {
             Err(StoreError::Full { reserve_bytes, .. }) => *reserve_bytes,

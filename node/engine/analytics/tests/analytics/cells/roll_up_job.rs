@@ -164,9 +164,9 @@ impl RowReader for UnreadableBefore<'_> {
         visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
     ) -> Result<(), RowReadError> {
         match self.0.first(from, to)? {
-            Some(SiteRow::HourRollup(hour)) if hour < self.1 => Err(RowReadError {
-                message: "away".to_owned(),
-            }),
+            Some(SiteRow::HourRollup(hour)) if hour < self.1 => {
+                Err(RowReadError::Store("away".to_owned()))
+            }
             _ => self.0.range(from, to, visit),
         }
     }

@@ -1,4 +1,4 @@
-//! Routine checkpoints of large sites, which run outside the actors' thread.
+//! Checkpoints that run outside the actors' thread.
 
 use std::{
     sync::{atomic::Ordering, mpsc},
@@ -12,11 +12,9 @@ use super::world::{Process, World, add, run};
 /// The time after which a held checkpoint panics, so that a blocked test fails.
 const HOLD_MAX: Duration = Duration::from_secs(60);
 
-/// Starts a process in which site 1 is large and due for a routine checkpoint.
-async fn start_with_a_large_site(world: &World) -> Process {
+/// Starts a process in which site 1 is due for a routine checkpoint.
+async fn start_with_a_due_site(world: &World) -> Process {
     let process = world.start().await;
-    let hot_state_bytes = &process.machine.hot_state_bytes;
-    hot_state_bytes.store(1 << 20, Ordering::Relaxed);
     process.apply(world.log.append_events(&[add(1, 1)])).await;
     world.advance_clock(world.options.dirty_age_ms_max);
     process
@@ -26,7 +24,7 @@ async fn start_with_a_large_site(world: &World) -> Process {
 fn other_sites_are_served_meanwhile_and_the_site_keeps_its_later_events() {
     run(async {
         let world = World::new();
-        let process = start_with_a_large_site(&world).await;
+        let process = start_with_a_due_site(&world).await;
         let ((started, has_started), (resume, resumed)) = (oneshot::channel(), mpsc::channel());
         *process.machine.during_checkpoint.lock() = Some(Box::new(move || {
             started.send(()).unwrap();
@@ -50,7 +48,7 @@ fn other_sites_are_served_meanwhile_and_the_site_keeps_its_later_events() {
 fn site_is_rebuilt_after_a_panic() {
     run(async {
         let world = World::new();
-        let process = start_with_a_large_site(&world).await;
+        let process = start_with_a_due_site(&world).await;
         let panics = &process.machine.panics_at_checkpoint;
         panics.store(true, Ordering::Relaxed);
         assert_eq!(process.run_maintenance().await.checkpoint_failures, 1);
