@@ -11,7 +11,7 @@ use crate::{
     archiver::ArchiveRound,
     free_space::WritePriority,
     group_state::{GroupArchiverState, has_interval_elapsed},
-    own_thread::spawn_on_background_thread,
+    own_thread::spawn_on_own_thread,
     proposal::ProposedChange,
 };
 
@@ -88,7 +88,7 @@ impl Archiver {
         let objects = self.read_inputs(plan).await?;
         let removed = objects.iter().map(|(object, _)| object.path.clone());
         let removed = removed.collect();
-        let built = spawn_on_background_thread(move || merge(&objects));
+        let built = spawn_on_own_thread(move || merge(&objects));
         let built = built.await.map_err(|_| HistoryError::Stopping)??;
         let bytes = built.object.bytes;
         let change = ProposedChange {

@@ -2,7 +2,7 @@
 
 use std::{panic::resume_unwind, thread};
 
-use ringtail_runtime::{BlockingTask, run_in_background, spawn_blocking};
+use ringtail_runtime::{BlockingTask, spawn_blocking};
 
 /// Runs blocking work on a new thread, whose exit returns the work's memory.
 ///
@@ -15,11 +15,4 @@ pub(crate) fn spawn_on_own_thread<R: Send + 'static>(
         let joined = thread::spawn(work).join();
         joined.unwrap_or_else(|panic| resume_unwind(panic))
     })
-}
-
-/// Like [`spawn_on_own_thread`], at low priority. Work that lets the log be purged must not use it, because it has to keep up with ingest.
-pub(crate) fn spawn_on_background_thread<R: Send + 'static>(
-    work: impl FnOnce() -> R + Send + 'static,
-) -> BlockingTask<R> {
-    spawn_blocking(|| run_in_background(work))
 }

@@ -19,7 +19,7 @@ use crate::{
     Archiver, HistoryError, Removal, RemovedRows,
     archiver::ArchiveRound,
     group_state::{GroupArchiverState, has_interval_elapsed},
-    own_thread::spawn_on_background_thread,
+    own_thread::spawn_on_own_thread,
     proposal::ProposedChange,
     removal_plan::{Candidate, PlanInputs, RemovalPlan},
 };
@@ -235,7 +235,7 @@ impl Archiver {
         metrics::counter!("ringtail_archive_removal_read_bytes_total").increment(object.bytes);
         let started_at = Instant::now();
         let path = object.path.clone();
-        let rewritten = spawn_on_background_thread(move || remove_rows(&object, bytes, likely));
+        let rewritten = spawn_on_own_thread(move || remove_rows(&object, bytes, likely));
         let (rewritten, found) = rewritten.await.map_err(|_| HistoryError::Stopping)??;
         let recorded = self.partitions.archive_manifest(group)?.removal_progress;
         let progress = found.iter().map(|removal| CarriedRemoval {

@@ -32,7 +32,7 @@ pub use peers::SealedFilesService;
 /// The time after which a kind of work leaves its remaining files to the next round, so that archiving is not delayed further.
 const STEP_TIME_MAX: Duration = Duration::from_secs(2);
 
-/// The facts about the ring on which sealing depends.
+/// Decides which rows may be sealed.
 pub trait SealingPolicy: Send + Sync + 'static {
     /// Returns the time before which rows belong in sealed files, or `None` if no further rows are sealed.
     fn sealed_before(&self) -> Option<UnixMillis>;
@@ -41,11 +41,11 @@ pub trait SealingPolicy: Send + Sync + 'static {
     fn is_removed_from_rows(&self, site: SiteId, removal: u64) -> bool;
 }
 
-/// What the archiver needs for sealed files.
+/// The dependencies of the archiver's work on sealed files.
 pub struct Sealing {
     /// The store that the partitions use.
     pub store: Arc<SealedStore>,
-    /// The facts about the ring.
+    /// Decides which rows may be sealed.
     pub policy: Arc<dyn SealingPolicy>,
     /// The connections to the other replicas.
     pub peers: Peers,

@@ -13,7 +13,7 @@ use ringtail_proto::{GroupId, HourStart, LogIndex, UnixMillis, VisitPart};
 
 use crate::{
     Archiver, HistoryError, archiver::ArchiveRound, group_state::GroupArchiverState,
-    own_thread::spawn_on_background_thread, proposal::ProposedChange,
+    own_thread::spawn_on_own_thread, proposal::ProposedChange,
 };
 
 /// The maximum age of an hour that counts as recent.
@@ -181,7 +181,7 @@ impl Archiver {
         rows: Vec<VisitRow>,
     ) -> Result<Vec<BuiltObject>, HistoryError> {
         let leader_time = pending.leader_time;
-        let built = spawn_on_background_thread(move || {
+        let built = spawn_on_own_thread(move || {
             let mut builder = ArchiveBuilder::new(group).with_day(leader_time);
             rows.into_iter().for_each(|row| builder.visit(row));
             builder.finish()

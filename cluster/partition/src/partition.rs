@@ -55,7 +55,7 @@ pub(crate) struct Partition {
     /// Held while a build writes rows, so that it does not write to a generation whose rows are being removed.
     pub(crate) building: tokio::sync::Mutex<()>,
     /// Held while the durable index is written, so that a lower value cannot overwrite a higher one.
-    pub(crate) durable_index_lock: tokio::sync::Mutex<()>,
+    pub(crate) durable_index_lock: Arc<tokio::sync::Mutex<()>>,
     /// Keeps the durable index from advancing while a consistent snapshot reads the log.
     pub(crate) log_holds: LogHolds,
     /// Held while this node sets the group's time back.
@@ -109,7 +109,7 @@ impl Partition {
             applying: tokio::sync::Mutex::default(),
             state_lock: tokio::sync::RwLock::default(),
             building: tokio::sync::Mutex::default(),
-            durable_index_lock: tokio::sync::Mutex::default(),
+            durable_index_lock: Arc::default(),
             log_holds: LogHolds::default(),
             resetting_time: tokio::sync::RwLock::default(),
             recent_verdicts: Mutex::default(),

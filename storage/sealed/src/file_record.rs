@@ -28,7 +28,7 @@ pub enum FileState {
     Removed = 3,
 }
 
-/// What a replica knows about a file.
+/// A replica's record of a file.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FileRecord {
     /// The file's entry in the manifest.

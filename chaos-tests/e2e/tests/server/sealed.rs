@@ -224,7 +224,7 @@ async fn without_the_bucket_only_old_reports_fail() {
     assert_sealed_data_is_unavailable(shop).await;
     send(&node, &token, 1).await;
     let recent = json!({"site_id": SITE, "date_range": "24h", "metrics": ["events"], "filters": [["is_not", "event:page", ["/none"]]]});
-    assert_eq!(node.metrics(recent).await, json!([2]));
+    assert_eq!(node.metrics(recent.clone()).await, json!([2]));
     proxy.always(LinkBehavior::Healthy);
     assert_reports(&node, &token, &reports).await;
 
@@ -243,6 +243,11 @@ async fn without_the_bucket_only_old_reports_fail() {
     // The receipt needs the site's state, so the upload may fail although its event is stored.
     drop(shop.request(Method::POST, &path, late).await);
     send(&node, &token, 2).await;
+    let deferred = shop
+        .request(Method::POST, "/api/v2/query", recent)
+        .await
+        .unwrap_err();
+    assert!(deferred.to_string().starts_with("503"), "{deferred}");
     proxy.always(LinkBehavior::Healthy);
     shop.reports_with(EVENTS + 1).await;
     assert_eq!(
@@ -266,7 +271,7 @@ async fn without_the_bucket_only_old_reports_fail() {
 }
 
 #[tokio::test]
-async fn expired_visits_leave_the_sealed_files() {
+async fn retention_replaces_the_sealed_files_and_keeps_the_totals() {
     let node = TestNode::in_process_with(&sealing_after("35"));
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;

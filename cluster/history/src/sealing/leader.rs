@@ -6,9 +6,7 @@ use ringtail_proto::{GroupId, SiteId};
 use ringtail_sealed::{FileOrigin, RowSet, SealError};
 
 use super::{GroupFiles, STEP_TIME_MAX, SealingState};
-use crate::{
-    Archiver, HistoryError, own_thread::spawn_on_background_thread, proposal::ProposedChange,
-};
+use crate::{Archiver, HistoryError, own_thread::spawn_on_own_thread, proposal::ProposedChange};
 
 impl Archiver {
     /// Replaces outdated files and seals further rows. Returns true if no work is left.
@@ -83,7 +81,7 @@ impl Archiver {
             applied: self.partitions.archive_manifest(group)?.applied,
             term,
         };
-        let built = spawn_on_background_thread(move || store.build(rows, origin)).await;
+        let built = spawn_on_own_thread(move || store.build(rows, origin)).await;
         let Some(built) = built
             .map_err(|_| HistoryError::Stopping)?
             .map_err(SealError::Store)?

@@ -17,7 +17,7 @@ use serde::{
 };
 
 /// The released levels, with the hashes of their lists. Each list includes the unreleased levels before it.
-const RELEASED: [(u32, &str); 13] = [
+const RELEASED: [(u32, &str); 14] = [
     (4, "d9d537e38e83b561"),
     (6, "4f7b01387cdb2247"),
     (7, "1eb9c40db31caaeb"),
@@ -31,6 +31,7 @@ const RELEASED: [(u32, &str); 13] = [
     (15, "c8ba5ccdf6258ea0"),
     (16, "51fc225ba08cde35"),
     (17, "f537ec2b4761fd93"),
+    (18, "e537f815d6d1c356"),
 ];
 
 fn in_workspace(path: &str) -> PathBuf {

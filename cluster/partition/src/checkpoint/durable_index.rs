@@ -42,7 +42,7 @@ impl Partition {
     /// Writes the highest durable index that the rows allow, or returns `None` if it cannot advance. The rows that it
     /// covers are synced to disk before the index is written.
     pub(crate) async fn store_durable_index(&self) -> Result<Option<LogPosition>, PartitionError> {
-        let _lock = self.durable_index_lock.lock().await;
+        let lock = self.durable_index_lock.clone().lock_owned().await;
         self.forget_recent_verdicts();
         // Compute this before reading the history, so that the durable index covers no entry that is missing from the
         // batch.
@@ -77,8 +77,9 @@ impl Partition {
             batch.put(&LastDataIndex::KEY, last_data_row);
         }
         let rows = self.rows();
-        let committed = spawn_blocking(move || rows.commit(batch)).await;
-        committed.map_err(|_| PartitionError::Stopping(self.group))??;
+        // The commit owns the lock, because it continues if this future is dropped.
+        let committed = spawn_blocking(move || rows.commit(batch).map(|()| lock)).await;
+        let _lock = committed.map_err(|_| PartitionError::Stopping(self.group))??;
         self.persist().await?;
         self.progress.lock().history.mark_written(history_index);
         if let Some(checkpointed) = checkpointed {

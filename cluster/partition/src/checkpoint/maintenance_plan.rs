@@ -180,7 +180,7 @@ impl fmt::Display for MaintenancePlan {
             (CheckpointReason::LogBytes, "log bytes"),
             (CheckpointReason::Age, "age"),
             (CheckpointReason::Eviction, "eviction"),
-            (CheckpointReason::Forced, "a flush"),
+            (CheckpointReason::Forced, "a forced round"),
         ] {
             let sites = count(reason);
             if sites > 0 {
@@ -331,7 +331,7 @@ mod tests {
         check(
             &[DIRTY, CLEAN, DIRTY, DIRTY],
             forced,
-            "checkpoint 3 sites, 3 for a flush; passivate 0 sites",
+            "checkpoint 3 sites, 3 for a forced round; passivate 0 sites",
         );
     }
 
@@ -399,7 +399,7 @@ mod tests {
         check(
             &[failing],
             forced,
-            "checkpoint 1 sites, 1 for a flush; passivate 0 sites",
+            "checkpoint 1 sites, 1 for a forced round; passivate 0 sites",
         );
     }
 

@@ -111,7 +111,7 @@ pub struct ServiceDeps {
     pub commit: &'static str,
     /// The settings of scheduled backups, if there are any.
     pub backup_schedule: Option<BackupSchedule>,
-    /// The sealed history.
+    /// The store with its sealed rows, and the age at which months are sealed.
     pub sealed: SealedHistory,
     /// The connections to the other nodes.
     pub peers: Peers,

@@ -26,7 +26,7 @@ struct PendingCheckpoint {
     keeps_hot_state: bool,
 }
 
-/// The state after a checkpoint, and what was written.
+/// The state after a checkpoint, and a summary of its writes.
 struct WrittenCheckpoint {
     state: Box<dyn SiteMachineState>,
     summary: CheckpointSummary,

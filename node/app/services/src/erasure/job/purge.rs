@@ -13,7 +13,7 @@ use ringtail_metadata::{
     ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, METADATA_GROUP, MetadataCommand,
 };
 use ringtail_proto::{Feature, Generation, GroupId, NodeId, SiteGeneration, SiteId};
-use ringtail_runtime::{run_in_background, spawn_blocking};
+use ringtail_runtime::spawn_blocking;
 
 use super::{ErasureError, ErasureJob, log_failure};
 use crate::{archive::exclusions, log_flush::flush_logs};
@@ -388,8 +388,7 @@ impl ErasureJob {
         let slots = self.partitions.slots();
         let groups = due.iter().map(|erasure| slots.group_of(erasure.site));
         let groups: Vec<GroupId> = groups.chain([METADATA_GROUP]).collect();
-        let purged =
-            spawn_blocking(move || run_in_background(|| store.purge_removed(&groups))).await;
+        let purged = spawn_blocking(move || store.purge_removed(&groups)).await;
         let purged = purged.map_err(|_| ErasureError::Stopping)?;
         self.node_health.set_erasure_required_bytes(match &purged {
             Err(StoreError::Full { reserve_bytes, .. }) => *reserve_bytes,
