@@ -47,6 +47,20 @@ fn add(
 
 /// Returns the verdict codes of a slice. If none are recorded, all its events were accepted.
 fn codes(verdicts: &Verdicts, index: LogIndex, slice: u32, events: usize) -> Vec<u8> {
-    let recorded = verdicts.get(&(index, slice));
+    // The slices of a deleted site are emptied, but their verdicts are still recorded.
+    let recorded = verdicts.get(&(index, slice)).filter(|_| events > 0);
     recorded.map_or_else(|| vec![Verdict::Accepted.code(); events], Clone::clone)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_emptied_slice_of_a_deleted_site_has_no_verdicts() {
+        let duplicate = vec![Verdict::Duplicate.code()];
+        let verdicts = Verdicts::from([((LogIndex(14), 0), duplicate.clone())]);
+        assert_eq!(codes(&verdicts, LogIndex(14), 0, 1), duplicate);
+        assert!(codes(&verdicts, LogIndex(14), 0, 0).is_empty());
+    }
 }
