@@ -27,6 +27,8 @@ pub(crate) struct Ring {
     leader: watch::Sender<Option<NodeId>>,
     log: Mutex<Vec<CommittedEntry>>,
     machines: Vec<Arc<MetadataMachine>>,
+    /// Held during a write, because Raft applies one batch at a time.
+    writing: tokio::sync::Mutex<()>,
     /// A node that currently applies no entries.
     lagging: Mutex<Option<NodeId>>,
     leader_contact_age: Mutex<Duration>,
@@ -39,6 +41,7 @@ impl Ring {
             leader: watch::Sender::new(Some(NodeId(1))),
             log: Mutex::default(),
             machines: (0..count).map(|_| Arc::new(machine())).collect(),
+            writing: tokio::sync::Mutex::default(),
             lagging: Mutex::default(),
             leader_contact_age: Mutex::default(),
         })
@@ -54,6 +57,7 @@ impl Ring {
 
     /// Appends and applies an entry, and returns the leader's reply.
     async fn write(&self, leader: NodeId, entry: Bytes) -> AppliedMetadataEntry {
+        let _writing = self.writing.lock().await;
         let index = LogIndex(self.len() as u64 + 1);
         let position = LogPosition {
             term: 1,

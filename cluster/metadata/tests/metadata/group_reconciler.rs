@@ -28,12 +28,13 @@ use tokio::{
 const GROUP: GroupId = GroupId(1);
 const ME: NodeId = NodeId(1);
 
-/// A single-node group 0 that applies every proposal immediately.
-struct SingleNodeConsensus(Arc<MetadataMachine>);
+/// A single-node group 0 that applies every proposal immediately, one at a time.
+struct SingleNodeConsensus(Arc<MetadataMachine>, tokio::sync::Mutex<()>);
 
 #[async_trait]
 impl Consensus for SingleNodeConsensus {
     async fn propose(&self, entry: Bytes) -> Result<AppliedMetadataEntry, RaftError> {
+        let _applying = self.1.lock().await;
         let last = *self.0.applied().borrow();
         let index = LogIndex(last.0 + 1);
         let position = LogPosition {
@@ -240,7 +241,7 @@ async fn start_reconciler(behavior: Behavior) -> (Arc<SimulatedGroup>, Metadata,
     let machine = MetadataMachine::open(Arc::new(MemoryStore::new())).unwrap();
     let machine = Arc::new(machine);
     let metadata = Metadata::new(
-        SingleNodeConsensus(machine.clone()),
+        SingleNodeConsensus(machine.clone(), tokio::sync::Mutex::default()),
         machine,
         Arc::new(FixedDeps),
     );
