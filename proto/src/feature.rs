@@ -201,4 +201,12 @@ features! {
         /// Old rows whose values are in sealed files of the archive.
         SealedHistory,
     }
+    19 => {
+        /// Partitions that split while the ring serves.
+        Splits,
+        /// Imports that are undone without rebuilding their site.
+        UndoInPlace,
+        /// Placement by the measured load and size of the partitions.
+        WeightedPlacement,
+    }
 }

@@ -79,12 +79,49 @@ impl PartitionEntry {
         }
     }
 
+    /// Returns the site of each slice or command in the output of [`Self::to_log`], without decoding the events.
+    ///
+    /// # Errors
+    /// Fails if the entry is empty or malformed.
+    pub fn sites_of(
+        bytes: &[u8],
+    ) -> Result<impl Iterator<Item = crate::SiteId> + use<>, EntryError> {
+        let entry = EntryOutline::decode(bytes.get(1..).ok_or(EntryError::Empty)?)?;
+        let slices = entry.events.unwrap_or_default().sites.into_iter();
+        Ok(slices.chain(entry.command).map(|it| crate::SiteId(it.site)))
+    }
+
     const fn version(&self) -> u8 {
         match self.body {
             Some(
-                Body::Archive(_) | Body::Mirrored(_) | Body::TimeReset(_) | Body::Generation(_),
+                Body::Archive(_)
+                | Body::Mirrored(_)
+                | Body::TimeReset(_)
+                | Body::Generation(_)
+                | Body::Split(_),
             ) => HISTORY_VERSION,
             Some(Body::Events(_) | Body::Site(_)) | None => ENTRY_VERSION,
         }
     }
+}
+
+/// The fields of a [`PartitionEntry`] that lead to its sites.
+#[derive(prost::Message)]
+struct EntryOutline {
+    #[prost(message, optional, tag = "2")]
+    events: Option<BatchOutline>,
+    #[prost(message, optional, tag = "3")]
+    command: Option<SiteOutline>,
+}
+
+#[derive(prost::Message)]
+struct BatchOutline {
+    #[prost(message, repeated, tag = "5")]
+    sites: Vec<SiteOutline>,
+}
+
+#[derive(prost::Message)]
+struct SiteOutline {
+    #[prost(uint64, tag = "1")]
+    site: u64,
 }

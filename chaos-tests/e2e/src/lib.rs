@@ -11,6 +11,7 @@ pub mod data_search;
 pub mod duckdb;
 mod in_process;
 pub mod ring;
+pub mod sealed_shop;
 mod wait;
 
 use std::{
@@ -69,7 +70,8 @@ pub fn serve(data: &Path, arguments: &[&str]) -> Command {
     let mut command = binary_command();
     add_serve_arguments(&mut command, data, arguments);
     if !arguments.contains(&"--peer") {
-        command.args(["--peer", "127.0.0.1:0"]);
+        // Tests restart nodes at their former addresses.
+        command.args(["--peer", &process::reserve_address().unwrap()]);
     }
     command
         .env("RINGTAIL_PARTITIONS", PARTITIONS.to_string())

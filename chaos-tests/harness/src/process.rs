@@ -1,6 +1,7 @@
 //! Runs the real binary as a process: starts it, waits for readiness, kills or stops it, and runs CLI commands against
 //! it.
 
+mod address;
 mod binary;
 mod server;
 
@@ -18,6 +19,7 @@ use rustix::process::Signal;
 use serde_json::Value;
 use tokio::time::timeout;
 
+pub use address::reserve_address;
 pub use binary::{binary, profile_folder};
 pub use server::{ReadyLine, ServerProcess, add_serve_arguments};
 

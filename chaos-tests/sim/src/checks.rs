@@ -11,9 +11,11 @@ use ringtail_metadata::METADATA_GROUP;
 use ringtail_partition::{Partitions, SiteHashes};
 use ringtail_proto::{GroupId, NodeId, SiteId};
 use ringtail_router::Durability;
+use ringtail_sealed::FileState;
 use tokio::time::{Instant, sleep};
 
 use super::{
+    node::SPLIT_GROUPS,
     restore::back_up_and_restore,
     ring::{RunningSimNode, SimRing},
     site_view::SimSiteView,
@@ -101,6 +103,18 @@ impl SimChecks {
             return Some("a node is not running".to_owned());
         }
         let (_, first) = running.first()?;
+        if let Some(cluster) = first
+            .metadata
+            .view()
+            .cluster()
+            .filter(|it| it.groups < it.target() || it.split().is_some())
+        {
+            return Some(format!(
+                "the ring has {} partitions, and a split is at {:?}",
+                cluster.groups,
+                cluster.split().map(|it| it.stage)
+            ));
+        }
         for (host, node) in &running {
             if !node.router.is_spool_drained() {
                 return Some(format!("spool of {host}"));
@@ -212,10 +226,43 @@ impl SimChecks {
         }
     }
 
+    /// Checks that replicas have adopted sealed files, without which the other checks would not cover them.
+    pub(crate) async fn check_sealed(&self) {
+        let started = Instant::now();
+        // Late events can have outdated all files, whose rows are then sealed again.
+        while self.adopted_files().await == 0 {
+            if started.elapsed() > LIVENESS_TIMEOUT {
+                return self
+                    .ring
+                    .report_violation("no history was sealed".to_owned());
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn adopted_files(&self) -> usize {
+        let mut adopted = 0;
+        for host in self.ring.hosts() {
+            let store = self
+                .ring
+                .bucket
+                .store_of(&host)
+                .await
+                .expect("the bucket is in memory");
+            let files = (1..=SPLIT_GROUPS)
+                .filter_map(|group| store.sealed_group(GroupId(group)).ok()?.files().ok());
+            adopted += files
+                .flatten()
+                .filter(|(_, it)| it.state == FileState::Adopted)
+                .count();
+        }
+        adopted
+    }
+
     /// Checks that a restored backup has the predicted counts too.
     pub(crate) async fn check_backup(&self) {
         match back_up_and_restore(&self.ring).await {
-            Ok((_raft, partitions)) => {
+            Ok((_raft, _bucket, partitions)) => {
                 for (site, id) in self.visitors.sites() {
                     self.check_counts("the restored node", &partitions, &site, id)
                         .await;

@@ -9,7 +9,7 @@ use ringtail_harness::file_damage::FileDamage;
 use ringtail_log::Disk as _;
 use ringtail_proto::GroupId;
 
-use crate::{host::SimHost, node::GROUPS, ring::SimRing};
+use crate::{host::SimHost, node::SPLIT_GROUPS, ring::SimRing};
 
 /// Damages one file of the log. Half of the time it is the newest segment, whose loss is the hardest to detect.
 pub(crate) fn log(ring: &SimRing, host: &SimHost, seed: u64) {
@@ -38,7 +38,7 @@ pub(crate) fn spool_and_snapshots(ring: &SimRing, host: &SimHost, seed: u64) {
 
 /// Deletes the rows of all partitions. A real node keeps its metadata too, in the copy of its named rows.
 pub(crate) fn store(host: &SimHost) {
-    for group in (1..=GROUPS).map(GroupId) {
+    for group in (1..=SPLIT_GROUPS).map(GroupId) {
         host.store
             .remove_group(group)
             .expect("the store is in memory");

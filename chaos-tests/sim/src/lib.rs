@@ -3,11 +3,12 @@
 //!
 //! turmoil provides the network and time. Disks can lose power, fail, fill up and be slow, and clocks can be wrong.
 //! Everything above that is the server's code: the log, the groups, the metadata with its reconcilers, partitions with
-//! the real site machine, routers with their spools, and reports.
+//! the real site machine, routers with their spools, the archiver with sealed history, and reports.
 //!
 //! The plan of faults and batches is generated from the seed before anything runs. Certificates, HTTP and the gateway's
 //! pipeline are not simulated; the tests with real processes cover them.
 
+mod bucket;
 mod bugs;
 mod checks;
 mod clock;

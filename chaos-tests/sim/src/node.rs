@@ -1,6 +1,7 @@
 //! A simulated node, assembled from the same parts as the server. Only the network, disk, clock and threads are
 //! simulated.
 
+mod archiver;
 mod background_jobs;
 mod groups;
 pub(crate) mod log;
@@ -27,6 +28,8 @@ use membership::{announce, bootstrap, description, load_identity_or_join, wait_f
 
 /// The number of partitions. The simulator examines a few of them closely.
 pub(crate) const GROUPS: u32 = 2;
+/// The number of partitions at the end of a run with splits.
+pub(crate) const SPLIT_GROUPS: u32 = 6;
 /// The node that bootstraps the ring.
 const BOOTSTRAP_NODE: NodeId = NodeId(1);
 
@@ -74,7 +77,8 @@ async fn open(ring: &Arc<SimRing>, host: &Arc<SimHost>) -> anyhow::Result<SimNod
     let peers = SimPeers::new(node);
     peers.set_addresses(&identity.peers);
     let (raft, log_writer) = log::start_raft(ring, host, &identity, &peers).await?;
-    let store: Arc<dyn CheckpointStore> = Arc::new(host.store.clone());
+    let sealed = ring.bucket.store_of(host).await?;
+    let store: Arc<dyn CheckpointStore> = sealed.clone();
     let metadata = open_metadata(host, &raft, &store, &peers).await?;
     let description = description(host);
     if node == BOOTSTRAP_NODE {
@@ -89,13 +93,16 @@ async fn open(ring: &Arc<SimRing>, host: &Arc<SimHost>) -> anyhow::Result<SimNod
         raft: Arc::clone(&raft),
         partitions: Arc::clone(&partitions),
         log_factory: Arc::new(move |log| fault.replicated_log(log)),
-        orphaned: OrphanedGroups::all(partitions.slots()),
+        orphaned: OrphanedGroups::all(&partitions.slots()),
         discarded: DiscardedReplicas::default(),
         suspended: SuspendedReplicas::default(),
     });
     let (router, mut tasks) = start_router(ring, host, &replicas, &peers).await?;
     tasks.push(log_writer);
-    tasks.push(services::serve(services::routes(ring, &raft, &metadata, &router)).await?);
+    let (sealed_files, archiving) = archiver::start(ring, &partitions, sealed, &peers).await?;
+    tasks.push(archiving);
+    let routes = services::routes(ring, &raft, &metadata, &router);
+    tasks.push(services::serve(routes.add_service(sealed_files.server())).await?);
     tasks.extend(background_jobs::start(
         host, &replicas, &router, &peers, &actor,
     ));

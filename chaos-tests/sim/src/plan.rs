@@ -95,6 +95,10 @@ pub struct FaultPlan {
     pub latency_ms_max: u64,
     /// Whether a snapshot takes longer than the time between two purges of the log.
     pub has_slow_copies: bool,
+    /// Whether partitions split during the faults.
+    pub has_splits: bool,
+    /// Whether the ring archives its log and seals its stored hours.
+    pub has_sealing: bool,
 }
 
 impl fmt::Display for FaultPlan {
@@ -102,6 +106,12 @@ impl fmt::Display for FaultPlan {
         writeln!(formatter, "messages take up to {} ms", self.latency_ms_max)?;
         if self.has_slow_copies {
             writeln!(formatter, "snapshots are slow")?;
+        }
+        if self.has_sealing {
+            writeln!(formatter, "history is sealed")?;
+        }
+        if self.has_splits {
+            writeln!(formatter, "partitions split")?;
         }
         for (at, fault) in &self.faults {
             writeln!(formatter, "{:>7.3} {fault}", at.as_secs_f64())?;
@@ -163,6 +173,8 @@ impl FaultPlan {
             faults,
             end: last.max(duration) + Duration::from_millis(500),
             latency_ms_max,
+            has_splits: seed % 3 == 1,
+            has_sealing: matches!(seed % 5, 1..=3),
             has_slow_copies: seed % 3 == 1,
         }
     }

@@ -4,9 +4,7 @@ use std::{collections::BTreeSet, path::Path, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use ringtail_aggregator::Aggregator;
-use ringtail_archive::{
-    BackupStore, StoreCredentials, StoreLocation, object_store::memory::InMemory,
-};
+use ringtail_archive::{BackupStore, object_store::memory::InMemory};
 use ringtail_backup::{BackupRestorer, Uploader};
 use ringtail_log::{LogOptions, SegmentLog};
 use ringtail_partition::{
@@ -16,27 +14,23 @@ use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::{PeerTransport, RaftNode, RaftOptions};
 use tokio::time::{sleep, timeout};
 
-use crate::{host::SimHost, node::log::drive, ring::SimRing};
+use crate::{
+    bucket::{self, SimBucket},
+    host::SimHost,
+    node::log::drive,
+    ring::SimRing,
+};
 
 const NODE: NodeId = NodeId(1);
 const LEADER_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Returns the restored partitions, which run as long as their Raft node exists.
+/// Returns the restored partitions, which run as long as their Raft node and their bucket exist.
 pub(crate) async fn back_up_and_restore(
     ring: &SimRing,
-) -> anyhow::Result<(RaftNode, Arc<Partitions>)> {
-    // This is only the name of the store in memory. The name of a directory would make it sync real files.
-    let name = StoreLocation::S3 {
-        bucket: "backups".to_owned(),
-        prefix: String::new(),
-        endpoint: Some("http://127.0.0.1:1".to_owned()),
-        region: None,
-        keys: StoreCredentials::Explicit {
-            access_key_id: "unused".to_owned(),
-            secret_access_key: "unused".to_owned(),
-        },
-    };
-    let location = BackupStore::open_store(Arc::new(InMemory::new()), name, "simulated").await?;
+) -> anyhow::Result<(RaftNode, SimBucket, Arc<Partitions>)> {
+    let (archive, bucket) = (ring.bucket.open().await?, SimBucket::new()?);
+    let location =
+        BackupStore::open_store(Arc::new(InMemory::new()), bucket::location(), "simulated").await?;
     let uploader = Uploader {
         location: location.clone(),
         progress: Arc::default(),
@@ -51,23 +45,22 @@ pub(crate) async fn back_up_and_restore(
     let restorer = BackupRestorer {
         location,
         node: NODE,
-        store: Arc::new(host.store.clone()),
+        store: bucket.store_of(&host).await?,
         log: Arc::clone(&log),
-        archive: None,
+        archive: Some(bucket.open().await?),
     };
     let slots = ring
         .any_running()
         .context("no node is running")?
         .partitions
-        .slots()
-        .clone();
+        .slots();
     let groups: BTreeSet<GroupId> = slots.partitions().into_keys().collect();
     for group in &groups {
         let snapshot = timeout(LEADER_TIMEOUT, snapshot_of_leader(ring, *group)).await;
         let snapshot =
             snapshot.with_context(|| format!("no node takes a snapshot of group {group}"))?;
         restorer
-            .restore_partition(&uploader.upload_partition(snapshot, None).await?)
+            .restore_partition(&uploader.upload_partition(snapshot, Some(&archive)).await?)
             .await?;
     }
     let deps = PartitionDeps {
@@ -80,7 +73,7 @@ pub(crate) async fn back_up_and_restore(
     let raft = RaftNode::start(RaftOptions::new(NODE), log, PeerTransport::none())?;
     let partitions = Partitions::open(
         &raft,
-        slots,
+        (*slots).clone(),
         groups,
         Arc::new(Aggregator::default()),
         deps,
@@ -88,7 +81,7 @@ pub(crate) async fn back_up_and_restore(
     )
     .await?;
     partitions.ready().await?;
-    Ok((raft, partitions))
+    Ok((raft, bucket, partitions))
 }
 
 async fn snapshot_of_leader(ring: &SimRing, group: GroupId) -> GroupSnapshotView {

@@ -8,9 +8,9 @@ use ringtail_partition::Partitions;
 use ringtail_proto::{Event, NodeId, SiteId};
 use ringtail_raft::RaftNode;
 use ringtail_router::{Applied, Durability, Router};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 
-use super::{bugs::SimBug, host::SimHost, trace::SimTrace};
+use super::{bucket::SimBucket, bugs::SimBug, host::SimHost, trace::SimTrace};
 
 /// The components of a running node.
 pub(crate) struct RunningSimNode {
@@ -34,6 +34,9 @@ pub(crate) type IngestResult = Result<Durability, String>;
 /// The simulated ring.
 pub(crate) struct SimRing {
     pub(crate) bug: SimBug,
+    pub(crate) bucket: SimBucket,
+    /// Whether the archivers run. They stop before the last checks, which need logs that no longer grow.
+    pub(crate) is_archiving: watch::Sender<bool>,
     trace: SimTrace,
     state: Mutex<SimRingState>,
 }
@@ -48,9 +51,11 @@ struct SimRingState {
 }
 
 impl SimRing {
-    pub(crate) fn new(bug: SimBug) -> Arc<Self> {
+    pub(crate) fn new(bug: SimBug, bucket: SimBucket, is_archiving: bool) -> Arc<Self> {
         Arc::new(Self {
             bug,
+            bucket,
+            is_archiving: watch::Sender::new(is_archiving),
             trace: SimTrace::default(),
             state: Mutex::default(),
         })

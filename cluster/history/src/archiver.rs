@@ -43,6 +43,17 @@ pub struct Archiver {
     group_states: Mutex<BTreeMap<GroupId, Arc<tokio::sync::Mutex<GroupArchiverState>>>>,
 }
 
+/// The work that a round does even if it is not due.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ForcedWork {
+    /// The round does only what is due.
+    Nothing,
+    /// The round archives all checkpointed entries.
+    Log,
+    /// The round also updates the visits and the sealed files.
+    All,
+}
+
 /// The result of one archiver round.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ArchiveRound {
@@ -150,7 +161,7 @@ impl Archiver {
                     let (archiver, permits) = (Arc::clone(&self), Arc::clone(&permits));
                     rounds.spawn(async move {
                         let _permit = permits.acquire().await;
-                        archiver.round(group, false).await;
+                        archiver.round(group, ForcedWork::Nothing).await;
                     })
                 });
             }
@@ -161,7 +172,12 @@ impl Archiver {
     /// archived, even if there are only a few.
     #[boxed]
     pub async fn run_once(&self, force: bool) -> ArchiveRound {
-        let rounds = stream::iter(self.groups()).map(|group| self.round(group, force));
+        let forced = if force {
+            ForcedWork::All
+        } else {
+            ForcedWork::Nothing
+        };
+        let rounds = stream::iter(self.groups()).map(|group| self.round(group, forced));
         let concurrency = self.options.concurrent_groups_max.max(1);
         let mut rounds = std::pin::pin!(rounds.buffer_unordered(concurrency));
         let mut all = ArchiveRound::default();
@@ -185,14 +201,18 @@ impl Archiver {
         groups
     }
 
-    async fn round(&self, group: GroupId, force: bool) -> ArchiveRound {
+    /// Runs one round for a group.
+    #[boxed]
+    pub async fn round(&self, group: GroupId, forced: ForcedWork) -> ArchiveRound {
         let mut round = ArchiveRound::default();
         let group_state = self.group_state(group);
         let mut group_state = group_state.lock().await;
         if let Err(error) = self
-            .process_group(group, force, &mut group_state, &mut round)
+            .process_group(group, forced, &mut group_state, &mut round)
             .await
         {
+            // The round may have stored objects that never entered the manifest.
+            group_state.listing = None;
             round.failures += 1;
             metrics::counter!("ringtail_archive_failures_total").increment(1);
             tracing::warn!(%group, %error, "archive: a round failed and will be retried");
@@ -215,7 +235,7 @@ impl Archiver {
     async fn process_group(
         &self,
         group: GroupId,
-        force: bool,
+        forced: ForcedWork,
         group_state: &mut GroupArchiverState,
         round: &mut ArchiveRound,
     ) -> Result<(), HistoryError> {
@@ -226,14 +246,20 @@ impl Archiver {
         self.update_metrics(group, &state);
         let archived = match state.leading_term {
             Some(term) => {
-                self.archive_due(group, term, force, group_state, round)
-                    .await
+                self.archive_due(
+                    group,
+                    term,
+                    forced != ForcedWork::Nothing,
+                    group_state,
+                    round,
+                )
+                .await
             }
             None => Ok(()),
         };
         let visits_exported = match state.leading_term {
             Some(term) => {
-                self.export_visits(group, term, force, group_state, round)
+                self.export_visits(group, term, forced == ForcedWork::All, group_state, round)
                     .await
             }
             None => Ok(()),
@@ -244,11 +270,20 @@ impl Archiver {
             None => Ok(()),
         };
         let merged = match state.leading_term {
+            // A merge would hide files from the division, which tracks them by their paths.
+            Some(term) if self.partitions.is_splitting(group) => {
+                self.divide(group, term, group_state).await
+            }
             Some(term) => self.merge_due(group, term, group_state, round).await,
             None => Ok(()),
         };
         let sealed = self
-            .maintain_sealed(group, state.leading_term, force, &mut group_state.sealing)
+            .maintain_sealed(
+                group,
+                state.leading_term,
+                forced == ForcedWork::All,
+                &mut group_state.sealing,
+            )
             .await;
         let cleaned = self
             .collect_garbage(group, state.leading_term, group_state, round)

@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use bytes::Bytes;
@@ -10,6 +10,7 @@ use ringtail_proto::{
     GroupId, LogIndex,
     stored::{ArchiveObject, ArchiveTable},
 };
+use tokio::time::Instant;
 
 use crate::{Archiver, HistoryError};
 

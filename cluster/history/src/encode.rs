@@ -40,7 +40,11 @@ fn add(
             }
         }
         Body::Site(command) => builder.command(head, command)?,
-        Body::Archive(_) | Body::Generation(_) | Body::Mirrored(_) | Body::TimeReset(_) => {}
+        Body::Archive(_)
+        | Body::Generation(_)
+        | Body::Mirrored(_)
+        | Body::TimeReset(_)
+        | Body::Split(_) => {}
     }
     Ok(())
 }

@@ -197,6 +197,7 @@ impl EventStream {
             } else {
                 self.poll_log(deadline).await?
             };
+            self.source.partitions.check_sites(self.group, self.site)?;
             if let Some(item) = item {
                 return Ok(item);
             }

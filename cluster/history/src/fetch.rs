@@ -1,10 +1,11 @@
 //! Fetching of objects that other nodes archived, for rings in which each node has its own archive. A node purges its
 //! log only after it has the objects.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ringtail_archive::ArchiveError;
 use ringtail_proto::{GroupId, LogIndex, NodeId, stored::ArchiveObject};
+use tokio::time::Instant;
 use tonic::Code;
 
 use crate::{

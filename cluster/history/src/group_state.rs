@@ -1,13 +1,13 @@
 //! The per-group state that the archiver keeps between rounds.
 
-use std::{
-    collections::BTreeMap,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, time::Duration};
 
 use bytes::Bytes;
+use tokio::time::Instant;
 
 use crate::{
+    gc::Listing,
+    merge::MergeCandidates,
     removal_plan::{ClearedObjects, PlanInputs},
     sealing::SealingState,
     visits::VisitsExportState,
@@ -20,8 +20,10 @@ pub(crate) struct GroupArchiverState {
     pub(crate) pending_since: Option<(Instant, u64)>,
     pub(crate) visits: VisitsExportState,
     pub(crate) sealing: SealingState,
+    pub(crate) division: Option<crate::division::Division>,
     /// The time of the last check for merges.
     pub(crate) last_merge_check: Option<Instant>,
+    pub(crate) merge_candidates: MergeCandidates,
     /// The time of the last check for rows to remove.
     pub(crate) last_removal_check: Option<Instant>,
     /// Objects that have been scanned, kept until the result is recorded in the manifest.
@@ -30,6 +32,7 @@ pub(crate) struct GroupArchiverState {
     pub(crate) nothing_to_remove: Option<PlanInputs>,
     /// The time of the last check for unreferenced objects.
     pub(crate) last_gc: Option<Instant>,
+    pub(crate) listing: Option<Listing>,
     /// Unreferenced objects, each with the time when it was first seen.
     pub(crate) unreferenced: BTreeMap<String, Instant>,
     /// The time at which the objects that readers had reported were last read again.

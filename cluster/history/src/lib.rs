@@ -19,6 +19,7 @@ mod archiver;
 mod backlog;
 mod builder;
 mod desired_generations;
+mod division;
 mod encode;
 mod error;
 mod event_stream;
@@ -44,7 +45,7 @@ mod site_history;
 mod unreadable;
 mod visits;
 
-pub use archiver::{ArchiveRound, Archiver};
+pub use archiver::{ArchiveRound, Archiver, ForcedWork};
 pub use backlog::ArchiveBacklog;
 pub use builder::{BuildProgress, GenerationBuilder};
 pub use desired_generations::{DesiredGeneration, DesiredGenerations, DesiredSiteState};

@@ -1,10 +1,14 @@
 //! Merging of a day's many small objects into a few large ones.
 
-use std::time::{Duration, Instant};
+use std::{collections::BTreeSet, time::Duration};
 
 use bytes::Bytes;
-use ringtail_archive::{ArchiveError, MergePlan, PlannedMerge, merge, received_date};
+use ringtail_archive::{
+    ArchiveError, MergePlan, ObjectPath, PlannedMerge, SealedPath, merge, received_date,
+};
+use ringtail_partition::{ManifestRevision, folder_of};
 use ringtail_proto::{GroupId, stored::ArchiveObject};
+use tokio::time::Instant;
 
 use crate::{
     Archiver, HistoryError,
@@ -14,6 +18,13 @@ use crate::{
     own_thread::spawn_on_own_thread,
     proposal::ProposedChange,
 };
+
+/// The folders to check again even if they do not change: those of open days and of planned merges.
+#[derive(Default)]
+pub(crate) struct MergeCandidates {
+    revision: ManifestRevision,
+    folders: BTreeSet<String>,
+}
 
 impl Archiver {
     /// Runs at most one worthwhile merge, so that archiving of the group is not delayed further. Unreadable objects are
@@ -34,7 +45,10 @@ impl Archiver {
             return Ok(());
         }
         let mut failed = Ok(());
-        let mut merges = self.merge_plan(group)?.merges.into_iter();
+        let mut merges = self
+            .merge_plan(group, &mut group_state.merge_candidates)?
+            .merges
+            .into_iter();
         for merge in merges.by_ref() {
             match self.merge(group, term, merge).await {
                 Ok(took_effect) => {
@@ -54,11 +68,36 @@ impl Archiver {
         failed
     }
 
-    fn merge_plan(&self, group: GroupId) -> Result<MergePlan, HistoryError> {
-        let manifest = self.partitions.archive_manifest(group)?;
+    fn merge_plan(
+        &self,
+        group: GroupId,
+        candidates: &mut MergeCandidates,
+    ) -> Result<MergePlan, HistoryError> {
+        let changed = self
+            .partitions
+            .changed_folders(group, candidates.revision)?;
+        let objects = match changed.folders {
+            Some(mut folders) => {
+                folders.retain(|it| !it.starts_with(SealedPath::ROOT));
+                self.partitions
+                    .objects_spanned_by(group, &(&folders | &candidates.folders))?
+            }
+            None => self.partitions.archive_objects(group)?,
+        };
         // Use the log's time instead of a clock, because objects are added to a day as long as it lasts in the log.
         let today = received_date(self.partitions.leader_time(group)?);
-        let plan = MergePlan::new(manifest.objects.values(), today, self.options.merge);
+        let plan = MergePlan::new(&objects, today, self.options.merge);
+        let of_open_days = objects
+            .iter()
+            .filter(|it| ObjectPath::from_object(it).is_some_and(|path| path.received >= today));
+        let planned = plan.merges.iter().flat_map(|merge| &merge.objects);
+        *candidates = MergeCandidates {
+            revision: changed.revision,
+            folders: planned
+                .chain(of_open_days)
+                .map(|it| folder_of(&it.path))
+                .collect(),
+        };
         Ok(plan.excluding(|object| self.archive.unreadable().contains(object)))
     }
 
@@ -88,7 +127,11 @@ impl Archiver {
         let objects = self.read_inputs(plan).await?;
         let removed = objects.iter().map(|(object, _)| object.path.clone());
         let removed = removed.collect();
-        let built = spawn_on_own_thread(move || merge(&objects));
+        let built = spawn_on_own_thread(move || {
+            // Requests come first. The log holds the entries whose archiving has to wait meanwhile.
+            ringtail_runtime::lower_thread_priority();
+            merge(&objects)
+        });
         let built = built.await.map_err(|_| HistoryError::Stopping)??;
         let bytes = built.object.bytes;
         let change = ProposedChange {

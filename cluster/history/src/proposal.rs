@@ -1,6 +1,6 @@
 //! Archiving of log ranges on the leader, and the protocol for committing a change to the archive.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use ringtail_archive::BuiltObject;
@@ -9,7 +9,7 @@ use ringtail_proto::{
     GroupId,
     stored::{ArchiveChange, ArchiveObject, CarriedRemoval, Seal},
 };
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use crate::{
     Archiver, HistoryError, archiver::ArchiveRound, encode, free_space::WritePriority,
@@ -43,7 +43,12 @@ impl Archiver {
         group_state: &mut GroupArchiverState,
         round: &mut ArchiveRound,
     ) -> Result<(), HistoryError> {
-        while self.is_due(group, force, group_state)? && self.archive_batch(group, term).await? {
+        while self.is_due(group, force, group_state)? {
+            // Archiving ahead of the schedule must not delay requests. The regular kind must keep up with ingest.
+            let is_early = round.archived_ranges == 0 && !self.is_due(group, false, group_state)?;
+            if !self.archive_batch(group, term, is_early).await? {
+                break;
+            }
             group_state.pending_since = None;
             group_state.visits.is_due = true;
             round.archived_ranges += 1;
@@ -80,7 +85,12 @@ impl Archiver {
     }
 
     /// Archives one batch. Returns true if the change took effect.
-    async fn archive_batch(&self, group: GroupId, term: u64) -> Result<bool, HistoryError> {
+    async fn archive_batch(
+        &self,
+        group: GroupId,
+        term: u64,
+        is_early: bool,
+    ) -> Result<bool, HistoryError> {
         let Some(unarchived) = self
             .partitions
             .unarchived_batch(group, self.batch_limits())
@@ -91,6 +101,9 @@ impl Archiver {
         let started_at = Instant::now();
         let last = unarchived.range.index;
         let built = spawn_on_own_thread(move || {
+            if is_early {
+                ringtail_runtime::lower_thread_priority();
+            }
             let built = encode::build(group, &unarchived.entries, &unarchived.verdicts);
             built.map(|built| (unarchived.range, built))
         });

@@ -1,9 +1,6 @@
 //! Removal of rows from the archive's objects.
 
-use std::{
-    collections::BTreeMap,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, time::Duration};
 
 use bytes::Bytes;
 use ringtail_archive::{
@@ -14,6 +11,7 @@ use ringtail_proto::{
     GroupId, LogIndex, SiteId,
     stored::{ArchiveObject, CarriedRemoval},
 };
+use tokio::time::Instant;
 
 use crate::{
     Archiver, HistoryError, Removal, RemovedRows,
@@ -132,6 +130,10 @@ impl Archiver {
         group_state: &mut GroupArchiverState,
     ) -> Result<RemovalPlan, HistoryError> {
         let removals = self.removals_of(group)?;
+        // During a split, the slot table and the manifest can disagree about the group's sites.
+        if self.partitions.is_splitting(group) {
+            return Ok(RemovalPlan::default());
+        }
         let manifest = self.partitions.archive_manifest(group)?;
         let inputs = PlanInputs::new(&removals, &manifest);
         if group_state.nothing_to_remove.as_ref() == Some(&inputs) {

@@ -4,7 +4,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
     ops::RangeInclusive,
-    sync::Arc,
+    sync::{Arc, Weak},
 };
 
 use bytes::Bytes;
@@ -30,8 +30,8 @@ pub(crate) type ClearedObjects = BTreeMap<Bytes, BTreeMap<RemovalKey, UnixMillis
 pub(crate) struct PlanInputs {
     removals: Vec<(RemovalKey, UnixMillis)>,
     archived: Option<LogIndex>,
-    objects: Arc<BTreeMap<Bytes, ArchiveObject>>,
-    progress: Arc<RemovalProgressMap>,
+    objects: Weak<BTreeMap<Bytes, ArchiveObject>>,
+    progress: Weak<RemovalProgressMap>,
 }
 
 impl PlanInputs {
@@ -41,17 +41,18 @@ impl PlanInputs {
         Self {
             removals: removals.collect(),
             archived: manifest.archived,
-            objects: Arc::clone(&manifest.objects),
-            progress: Arc::clone(&manifest.removal_progress),
+            objects: Arc::downgrade(&manifest.objects),
+            progress: Arc::downgrade(&manifest.removal_progress),
         }
     }
 }
 
-/// Comparing pointers is enough, because a changed manifest copies any map that is still referenced.
+/// `Arc::make_mut` gives a weakly referenced map a new address, so comparing pointers detects a change. A strong reference would
+/// force a copy.
 impl PartialEq for PlanInputs {
     fn eq(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.objects, &other.objects)
-            && Arc::ptr_eq(&self.progress, &other.progress)
+        Weak::ptr_eq(&self.objects, &other.objects)
+            && Weak::ptr_eq(&self.progress, &other.progress)
             && (&self.removals, self.archived) == (&other.removals, other.archived)
     }
 }
@@ -81,11 +82,14 @@ impl RemovalPlan {
         let Some(archived) = manifest.archived else {
             return Self::default();
         };
+        let latest = removals.iter().map(|it| it.before.0).max();
         // Sealed files follow the rows of the store instead.
-        let objects = manifest
-            .objects
-            .values()
-            .filter(|it| it.table() != ArchiveTable::Sealed);
+        let objects = latest.into_iter().flat_map(|before| {
+            manifest
+                .objects
+                .values()
+                .filter(move |it| it.first_ms < before && it.table() != ArchiveTable::Sealed)
+        });
         let candidates = objects.filter_map(|object| {
             let cleared = cleared.get(&object.path);
             Candidate::new(object, removals, &manifest.removal_progress, cleared)
@@ -164,8 +168,10 @@ impl Candidate {
             may_hold.then(|| (removal.clone(), selection))
         };
         let removals: Vec<_> = removals.iter().filter_map(select).collect();
-        let object = object.clone();
-        (!removals.is_empty()).then_some(Self { object, removals })
+        (!removals.is_empty()).then(|| Self {
+            object: object.clone(),
+            removals,
+        })
     }
 }
 

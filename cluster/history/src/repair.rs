@@ -4,11 +4,15 @@
 //! have the replacement. If the leader's disk is lost in between, the inputs therefore still exist, and equal rows
 //! produce equal objects.
 
+use std::{collections::BTreeMap, sync::Arc};
+
 use bytes::Bytes;
 use ringtail_archive::{BuiltObject, ObjectPath, OrphanPlan, RewriteOutcome, merge, rewrite};
 use ringtail_proto::{GroupId, stored::ArchiveObject};
 
-use crate::{Archiver, HistoryError, own_thread::spawn_on_own_thread};
+use crate::{
+    Archiver, HistoryError, division::without_foreign_sites, own_thread::spawn_on_own_thread,
+};
 
 impl Archiver {
     /// Recreates an object from local replaced objects. Returns false if they do not reproduce it.
@@ -45,6 +49,9 @@ impl Archiver {
                 return Ok(true);
             }
         }
+        if self.repeat_division(object, &path).await? {
+            return Ok(true);
+        }
         let mut inputs: Vec<(ArchiveObject, Bytes)> = Vec::new();
         for old in largest_within(&path, replaced) {
             inputs.push(self.archive.get_unreferenced(&old).await?);
@@ -55,6 +62,47 @@ impl Archiver {
         let merged = spawn_on_own_thread(move || merge(&inputs));
         let merged = merged.await.map_err(|_| HistoryError::Stopping)??;
         self.put_if_hash_matches(object, merged).await
+    }
+
+    /// Recreates an object that a split has made from one of its group or of that group's parent.
+    async fn repeat_division(
+        &self,
+        object: &ArchiveObject,
+        path: &ObjectPath,
+    ) -> Result<bool, HistoryError> {
+        let group = path.group;
+        let Some(ownership) = self
+            .partitions
+            .ownership(group)
+            .ok()
+            .filter(|it| !it.foreign.is_empty())
+        else {
+            return Ok(false);
+        };
+        for source in self.partitions.parent_of(group).into_iter().chain([group]) {
+            for listed in OrphanPlan::find(&self.archive, source, &BTreeMap::new(), u64::MAX)
+                .await?
+                .objects
+            {
+                let covers = |old: &ObjectPath| {
+                    old != path
+                        && old.table == path.table
+                        && old.first <= path.first
+                        && path.last <= old.last
+                };
+                let Some(old) = ObjectPath::parse(&listed.path).filter(covers) else {
+                    continue;
+                };
+                let (old, bytes) = self.archive.get_unreferenced(&old).await?;
+                if let RewriteOutcome::Changed { built, .. } =
+                    without_foreign_sites(group, Arc::clone(&ownership), old, bytes).await?
+                    && self.put_if_hash_matches(object, built).await?
+                {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
     }
 
     /// Stores a recreated object if its hash matches the manifest.

@@ -14,15 +14,15 @@ mod replica;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
-use bytes::Bytes;
-use ringtail_peers::Peers;
-use ringtail_proto::{
-    GroupId, LogIndex, SiteGeneration, SiteId, UnixMillis, stored::ArchiveObject,
-};
+use ringtail_archive::SealedPath;
+use ringtail_partition::ManifestRevision;
+use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId, UnixMillis};
+use ringtail_raft::Channels;
 use ringtail_sealed::{RowSearch, SealedStore, file_number};
+use tokio::time::Instant;
 
 use self::group_files::{GroupFiles, may_hold};
 use crate::{Archiver, HistoryError, group_state::has_interval_elapsed, removal_plan::RemovalKey};
@@ -48,14 +48,14 @@ pub struct Sealing {
     /// Decides which rows may be sealed.
     pub policy: Arc<dyn SealingPolicy>,
     /// The connections to the other replicas.
-    pub peers: Peers,
+    pub channels: Channels,
 }
 
 /// The pending work of one group. The first review after a start finds all of it again.
 #[derive(Default)]
 pub(crate) struct SealingState {
-    /// The objects of the manifest when no work was left.
-    idle_with: Option<Arc<BTreeMap<Bytes, ArchiveObject>>>,
+    /// The revision of the manifest at which no work was left.
+    idle_at: Option<ManifestRevision>,
     last_review: Option<Instant>,
     /// The time limit and this node's term as leader at the last review. If either changes, the next review covers all sites.
     reviewed_for: Option<(Option<UnixMillis>, Option<u64>)>,
@@ -97,30 +97,39 @@ impl Archiver {
             || state
                 .reviewed_for
                 .is_none_or(|(_, reviewed)| reviewed != term);
-        let objects = self.partitions.archive_manifest(group)?.objects;
-        if !is_review_due
-            && state
-                .idle_with
-                .as_ref()
-                .is_some_and(|it| Arc::ptr_eq(it, &objects))
-        {
+        let changed = self
+            .partitions
+            .changed_folders(group, state.idle_at.unwrap_or_default())?;
+        let has_changed = changed
+            .folders
+            .is_none_or(|folders| folders.iter().any(|it| it.starts_with(SealedPath::ROOT)));
+        if !is_review_due && !has_changed {
             return Ok(());
         }
-        state.idle_with = None;
+        state.idle_at = None;
         let files = self.group_files(sealing, group).await?;
         if is_review_due {
-            self.review(&files, term, state).await?;
+            self.review(&files, term, state)
+                .await
+                .inspect_err(|_| state.reviewed_for = None)?;
         }
         // An unreadable file must not keep the leader from replacing it.
         let followed = self.follow_manifest(&files, state).await;
         let is_leader_idle = match term {
+            // Copies for a child point to the present files, and new files must not get its sites.
+            Some(_) if self.partitions.is_handing_over(group) => false,
             Some(term) => {
                 self.lead_sealing(&files, term, matches!(followed, Ok(true)), state)
                     .await?
             }
             None => true,
         };
-        state.idle_with = (followed? && is_leader_idle).then_some(objects);
+        // The removal of a file cannot be finished while its record is ahead of the manifest.
+        let is_replaying = files
+            .records
+            .values()
+            .any(|it| it.since > files.manifest.applied);
+        state.idle_at = (followed? && is_leader_idle && !is_replaying).then_some(changed.revision);
         Ok(())
     }
 
@@ -137,25 +146,20 @@ impl Archiver {
             .policy
             .sealed_before()
             .filter(|_| files.manifest.archived.is_some());
-        let outdated = files.outdated(|_| true).await?;
-        let covers_all = state.reviewed_for.replace((before, term)) != Some((before, term));
+        let covers_all = state.reviewed_for != Some((before, term));
         let today = self.partitions.clock().now().utc_day();
-        if std::mem::replace(&mut state.reviewed_day, today) != today || covers_all {
+        if state.reviewed_day != today || covers_all {
+            let outdated = files.outdated(|_| true).await?;
             let too_recent = files.listed().filter(|it| files.is_too_recent(it));
             state.to_replace = outdated.iter().chain(too_recent).map(file_number).collect();
         }
+        (state.reviewed_day, state.reviewed_for) = (today, Some((before, term)));
         if state.search.is_some() && !covers_all {
             return Ok(());
         }
         let mut changed = files.rows.take_changed_sites(before);
         changed.append(&mut state.skipped_sites);
         let changed_ids = changed.iter().map(|it| it.site).collect();
-        state.to_adopt.extend(
-            outdated
-                .iter()
-                .filter(|it| covers_all || may_hold(it, &changed_ids))
-                .map(file_number),
-        );
         let sites = if covers_all {
             vec![SiteGeneration::MIN..=SiteGeneration::MAX]
         } else {
@@ -164,6 +168,10 @@ impl Archiver {
         state.search = term
             .and(before)
             .map(|before| RowSearch::new(&sites, before, self.options.sealed_file_bytes_max));
+        let outdated = files
+            .outdated(|it| covers_all || may_hold(it, &changed_ids))
+            .await?;
+        state.to_adopt.extend(outdated.iter().map(file_number));
         Ok(())
     }
 }

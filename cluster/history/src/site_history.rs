@@ -49,6 +49,7 @@ impl SiteHistory {
         if archived > *position {
             let indexes = LogIndex(position.0 + 1)..=archived;
             let objects = self.partitions.archive_objects(group)?;
+            self.partitions.check_sites(group, [self.site])?;
             *position = archived;
             let selection = ArchiveSelection::for_site(self.site, indexes);
             return Ok(Some(Part::Archived(objects, selection)));
@@ -135,8 +136,14 @@ impl SiteHistory {
     /// Starts a replay of only the last entry.
     #[must_use]
     pub fn replay_last(&self) -> SiteReplay {
+        self.replay_after(LogIndex(self.through.0.saturating_sub(1)))
+    }
+
+    /// Starts a replay of all entries after one.
+    #[must_use]
+    pub fn replay_after(&self, position: LogIndex) -> SiteReplay {
         SiteReplay {
-            position: LogIndex(self.through.0.saturating_sub(1)),
+            position,
             ..self.replay(vec![UnixMillis(i64::MIN)..=UnixMillis(i64::MAX)])
         }
     }

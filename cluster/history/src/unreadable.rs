@@ -21,12 +21,23 @@ impl Archiver {
     /// # Errors
     /// Fails if the object's group is not on this node.
     pub fn schedule_repair(&self, object: &ArchiveObject) -> Result<bool, HistoryError> {
-        match group_of(&object.path) {
-            Some(group) if !self.archive.options().location.is_shared() => {
-                Ok(self.partitions.mark_object_missing(group, &object.path)?)
+        let mut is_listed = false;
+        if !self.archive.options().location.is_shared() {
+            // During a split, two groups list the same objects.
+            for group in self.partitions.hosted() {
+                is_listed |= self.partitions.mark_object_missing(group, &object.path)?;
             }
-            _ => Ok(false),
         }
+        Ok(is_listed)
+    }
+
+    fn is_listed_here(&self, path: &Bytes) -> bool {
+        let mut manifests = self
+            .partitions
+            .hosted()
+            .into_iter()
+            .filter_map(|it| self.partitions.archive_manifest(it).ok());
+        manifests.any(|it| it.objects.contains_key(path))
     }
 
     /// Schedules the repair of a group's unreadable objects.
@@ -35,9 +46,8 @@ impl Archiver {
         group: GroupId,
         group_state: &mut GroupArchiverState,
     ) -> Result<(), HistoryError> {
-        let listed = self.partitions.archive_manifest(group)?.objects;
         let unreadable = self.archive.unreadable();
-        unreadable.retain(|path| listed.contains_key(path) || group_of(path) != Some(group));
+        unreadable.retain(|path| group_of(path) != Some(group) || self.is_listed_here(path));
         let objects = self.unreadable_objects(group)?;
         let is_recheck_due = !objects.is_empty()
             && has_interval_elapsed(&mut group_state.last_recheck, RECHECK_INTERVAL);
@@ -65,7 +75,9 @@ impl Archiver {
     /// Forgets the objects of groups that are not on this node. Peers ask every node for the objects that they lack.
     pub(crate) fn forget_unreadable_of_other_groups(&self, hosted: &BTreeSet<GroupId>) {
         let is_hosted = |path: &Bytes| group_of(path).is_some_and(|group| hosted.contains(&group));
-        self.archive.unreadable().retain(is_hosted);
+        self.archive
+            .unreadable()
+            .retain(|path| is_hosted(path) || self.is_listed_here(path));
     }
 }
 

@@ -19,6 +19,8 @@ use tokio::{
 /// How often a node without a replica checks whether one has been opened.
 const REPLICA_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The same interval during the switch of a split, for which events wait.
+const SWITCH_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The delay before a stopped group is checked again.
 const STOPPED_PAUSE: Duration = Duration::from_millis(100);
 
@@ -129,7 +131,20 @@ impl LeaderTracker {
         self.hinted.set_hosts(others);
         self.publish(None);
         // Wait for a metadata change or the poll interval.
-        let _ = timeout(REPLICA_POLL_INTERVAL, changes.changed()).await;
+        let is_switching = self
+            .metadata
+            .view()
+            .switching_split()
+            .is_some_and(|it| it.child == self.group);
+        let _ = timeout(
+            if is_switching {
+                SWITCH_POLL_INTERVAL
+            } else {
+                REPLICA_POLL_INTERVAL
+            },
+            changes.changed(),
+        )
+        .await;
     }
 
     fn publish(&self, leader: Option<Leader>) {

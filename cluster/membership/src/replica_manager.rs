@@ -1,5 +1,8 @@
 //! The manager that opens and closes replicas according to the placement.
 
+mod child_replica;
+mod splits;
+
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
@@ -70,18 +73,22 @@ impl ReplicaManager {
     #[must_use]
     pub fn routes(&self) -> (Vec<GroupRoute>, Vec<JoinHandle<()>>) {
         let groups = self.partitions.slots().partitions().into_keys();
-        let route = |group| {
-            let raft = Arc::clone(&self.raft);
-            let (leadership, follower) =
-                RouteLeadership::start(self.node, group, raft, self.metadata.clone());
-            let route = GroupRoute {
-                group,
-                leadership: Arc::new(leadership),
-                log: self.raft.group(group).map(|replica| self.log(replica)),
-            };
-            (route, follower)
+        groups.map(|group| self.route(group)).unzip()
+    }
+
+    fn route(&self, group: GroupId) -> (GroupRoute, JoinHandle<()>) {
+        let (leadership, follower) = RouteLeadership::start(
+            self.node,
+            group,
+            Arc::clone(&self.raft),
+            self.metadata.clone(),
+        );
+        let route = GroupRoute {
+            group,
+            leadership: Arc::new(leadership),
+            log: self.raft.group(group).and_then(|replica| self.log(replica)),
         };
-        groups.map(route).unzip()
+        (route, follower)
     }
 
     /// Returns true if this node may store a log or rows of a group that is not open here.
@@ -90,13 +97,25 @@ impl ReplicaManager {
         self.orphaned.0.lock().contains(&group)
     }
 
-    /// Opens and closes replicas and notifies the router. Runs until it is aborted.
+    /// Opens, closes and splits replicas, and notifies the router. Runs until it is aborted.
     #[boxed]
     pub async fn run(self: Arc<Self>, router: Router) {
+        // The child of which a copy is being made.
+        let copying_child = Mutex::new(None);
+        tokio::join!(
+            self.follow_layout(&router),
+            self.follow_placement(&router, &copying_child),
+            self.copy_children(&router, &copying_child),
+            self.lead_splits(),
+            self.remove_foreign_rows(),
+        );
+    }
+
+    async fn follow_placement(&self, router: &Router, copying_child: &Mutex<Option<GroupId>>) {
         let mut changes = self.metadata.changes();
         loop {
             changes.mark_unchanged();
-            self.reconcile(&router).await;
+            self.reconcile(router, copying_child).await;
             self.suspended.confirm_closed(&self.partitions.hosted());
             self.remove_discarded().await;
             self.remove_orphaned().await;
@@ -105,15 +124,22 @@ impl ReplicaManager {
         }
     }
 
-    async fn reconcile(&self, router: &Router) {
+    async fn reconcile(&self, router: &Router, copying_child: &Mutex<Option<GroupId>>) {
         let desired = &self.metadata.view().hosted_by(self.node) - &*self.discarded.0.lock();
         let desired = &desired - &self.suspended.groups();
         let hosted = self.partitions.hosted();
+        let ready = self.metadata.view().ready_to_open(self.node);
         for group in desired.difference(&hosted) {
+            if !ready.contains(group)
+                || !router.has_route(*group)
+                || *copying_child.lock() == Some(*group)
+            {
+                continue;
+            }
             match self.partitions.open_replica(&self.raft, *group).await {
                 Ok(opened) => {
                     tracing::info!(%group, "replica opened");
-                    set_local(router, *group, Some(self.log(opened)));
+                    set_local(router, *group, self.log(opened));
                 }
                 Err(error) => tracing::warn!(%group, %error, "failed to open replica"),
             }
@@ -174,11 +200,16 @@ impl ReplicaManager {
         self.partitions.remove_replica_data(group).await
     }
 
-    /// Returns the router's view of a replica's log.
-    fn log(&self, replica: Group) -> Arc<dyn ReplicatedLog> {
+    /// Returns the router's view of a replica's log, or `None` if the replica is closed.
+    fn log(&self, replica: Group) -> Option<Arc<dyn ReplicatedLog>> {
+        let fence = Arc::new(splits::RouterFence(
+            self.partitions.fence(replica.id()).ok()?,
+        ));
         let (id, partitions) = (replica.id(), Arc::clone(&self.partitions));
         let leader_time = Arc::new(move || partitions.leader_time_min(id).unwrap_or_default());
-        (self.log_factory)(RaftLog::new(replica, leader_time))
+        Some((self.log_factory)(
+            RaftLog::new(replica, leader_time).with_fence(fence),
+        ))
     }
 }
 

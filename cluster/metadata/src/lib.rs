@@ -84,7 +84,7 @@ pub use records::{
     funnel::SavedFunnel,
     import::{ImportKind, ImportRecord},
     mailed_report::{MailedReport, Period},
-    operations::{AuthorityRotation, LastBackup},
+    operations::{AuthorityRotation, LastBackup, PartitionWeights},
     outbox::{Delivery, DeliveryState, Notice, Outbox},
     quota::QuotaLevel,
     rate_month::{RateChanges, RateMonth},
@@ -98,6 +98,7 @@ pub use records::{
 pub use ring::{
     cluster::{Cluster, Limits},
     group_placement::{GroupPlacement, METADATA_GROUP},
+    growth::{Growth, GrowthChange, Split, SplitStage},
     node::{Node, NodeAddresses, NodeInfo, PeerReachability},
     placement_map::PlacementMap,
 };

@@ -5,6 +5,7 @@ pub(crate) mod decide;
 pub(crate) mod decide_cluster_records;
 pub(crate) mod decide_deleted_site;
 mod decide_erasure;
+mod decide_growth;
 mod decide_keys;
 pub(crate) mod decide_placement;
 pub(crate) mod decide_ring;
@@ -37,10 +38,7 @@ use crate::{
         rows::{Head, RowFamily},
     },
     records::record::RecordRow,
-    ring::{
-        cluster::Cluster,
-        group_placement::{GroupPlacement, METADATA_GROUP},
-    },
+    ring::group_placement::{GroupPlacement, METADATA_GROUP},
     versioned::encode,
     view::MetadataView,
 };
@@ -270,7 +268,7 @@ impl MetadataMachine {
     fn apply_change(&self, batch: &mut GroupBatch, change: Change) {
         match change {
             Change::Cluster(cluster) => {
-                batch.put(&rows::CLUSTER, encode(&*cluster));
+                batch.put(&rows::CLUSTER, rows::cluster_to_row(&cluster));
                 self.shared.view.put_cluster(cluster);
             }
             Change::Node(node) => {
@@ -446,7 +444,7 @@ impl Machine for MetadataMachine {
 }
 
 pub(crate) fn load(snapshot: &dyn GroupSnapshot, view: &MetadataView) -> Result<(), MetadataError> {
-    if let Some(cluster) = rows::read::<Cluster>(snapshot, "cluster row", &rows::CLUSTER)? {
+    if let Some(cluster) = rows::read_cluster(snapshot)? {
         view.put_cluster(Arc::new(cluster));
     }
     if let Some(ring) = rows::read_ring(snapshot)? {

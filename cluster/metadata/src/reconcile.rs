@@ -15,7 +15,9 @@ mod placement_reconciler;
 mod plan;
 mod raft_group;
 mod replica_count;
+mod splits;
 mod step;
+mod weights;
 mod zones;
 
 pub use control::{
@@ -28,5 +30,7 @@ pub use observation::GroupObservation;
 pub use placement_reconciler::{PlacementReconciler, PlacementReconcilerOptions};
 pub use plan::{PlanOptions, ReconcilePlan, plan};
 pub use replica_count::{desired_replicas, under_replicated};
+pub use splits::next_growth_change;
 pub use step::{ReconcileStep, StepOptions, next_step};
+pub use weights::is_rebalance_worthwhile;
 pub use zones::groups_stopped_by_zone;

@@ -1,8 +1,9 @@
 //! The group-level state in the mirror, which lets a new ring start from the mirrored site rows.
 
 use bytes::Bytes;
-use ringtail_checkpoint::RawRow;
-use ringtail_proto::{Generation, LogIndex, NodeId, SiteGeneration, SiteId, UnixMillis};
+use ringtail_checkpoint::{RawRow, StoreError};
+use ringtail_partition::Ownership;
+use ringtail_proto::{Generation, GroupId, LogIndex, NodeId, SiteGeneration, SiteId, UnixMillis};
 use ringtail_raft::LogPosition;
 use serde::{Deserialize, Serialize};
 
@@ -52,6 +53,24 @@ impl MirroredGroupState {
             node: NodeId(node),
             index: LogIndex(index),
         }
+    }
+
+    /// Returns the groups that had split from this one.
+    pub(crate) fn children(&self) -> Result<Vec<GroupId>, StoreError> {
+        let row = self
+            .rows
+            .iter()
+            .find(|(key, _)| *key == Ownership::KEY.encode());
+        let ownership = row.map(|(_, value)| Ownership::decode(value)).transpose()?;
+        Ok(ownership.unwrap_or_default().children.into_keys().collect())
+    }
+
+    /// Adds a child's sites and rows.
+    pub(crate) fn merge(&mut self, child: Self) {
+        self.position.2 = self.position.2.max(child.position.2);
+        self.leader_time_ms = self.leader_time_ms.max(child.leader_time_ms);
+        self.sites.extend(child.sites);
+        self.rows.extend(child.rows);
     }
 
     pub(crate) fn encode(&self) -> Bytes {

@@ -10,7 +10,7 @@ use std::{
 use futures::future::BoxFuture;
 use ringtail_checkpoint::{GroupKey, GroupSnapshot, StoreError};
 use ringtail_partition::MirrorRoundInput;
-use ringtail_proto::{LogIndex, SiteGeneration, SiteRow};
+use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteRow};
 use ringtail_runtime::{Backoff, spawn_blocking};
 use tokio::task::JoinSet;
 
@@ -48,6 +48,8 @@ pub(crate) struct LeaderState {
     pub(crate) reported: Option<(LogIndex, Instant)>,
     /// The index and time of the last group state written to the mirror.
     pub(crate) published: Option<(LogIndex, Instant)>,
+    /// The mirror has the group states of the children up to this one.
+    pub(crate) last_published_child: Option<GroupId>,
     /// The sites that the mirrored group state lists. Unknown until this leader has written it.
     pub(crate) listed: Option<BTreeSet<SiteGeneration>>,
     /// The time since which each ended generation is kept only because the group state may list it.
@@ -88,6 +90,7 @@ impl LeaderState {
             through: input.mirrored.unwrap_or_default(),
             reported: None,
             published: None,
+            last_published_child: None,
             listed: None,
             removal_deferred: BTreeMap::new(),
             has_changes: true,
@@ -236,6 +239,7 @@ mod tests {
             through: LogIndex(0),
             reported: None,
             published: None,
+            last_published_child: None,
             listed: None,
             removal_deferred: BTreeMap::new(),
             has_changes: false,

@@ -107,12 +107,14 @@ impl MirrorRestorer {
         group: GroupId,
         metadata_view: &MetadataView,
     ) -> Result<RestoredGroup, MirrorRestoreError> {
-        let state = self.read_group_state(group).await?;
+        let state = self.read_partition_state(group, metadata_view).await?;
         let store = Arc::clone(&self.store);
         let opened = spawn_blocking(move || store.group(group)).await;
         let rows = opened.map_err(|_| MirrorRestoreError::Stopping)??;
         let known = state.sites();
-        let known = known.filter(|site| metadata_view.site(site.site).is_some());
+        let known = known.filter(|site| {
+            metadata_view.site(site.site).is_some() && metadata_view.group_of(site.site) == group
+        });
         let known: Vec<SiteGeneration> = known.collect();
         let mut restored = RestoredGroup {
             leader_time: state.leader_time(),
@@ -159,6 +161,30 @@ impl MirrorRestorer {
         restored.generations = generations.collect();
         self.log(group, through).await?;
         Ok(restored)
+    }
+
+    /// Returns a state that lists all sites of a partition. The mirror may have a split only in the metadata, or only in the partitions.
+    async fn read_partition_state(
+        &self,
+        group: GroupId,
+        metadata_view: &MetadataView,
+    ) -> Result<MirroredGroupState, MirrorRestoreError> {
+        let (lineage, mut found) = (metadata_view.lineage(), self.read_group_state(group).await);
+        for ancestor in lineage.up_from(group).skip(1) {
+            if matches!(found, Err(MirrorRestoreError::Missing { .. })) {
+                found = self.read_group_state(ancestor).await;
+            }
+        }
+        let mut state = found?;
+        let mut children = state.children()?;
+        while let Some(child) = children.pop() {
+            if !lineage.0.contains_key(&child) || lineage.comes_from(group, child) {
+                let of_child = self.read_group_state(child).await?;
+                children.extend(of_child.children()?);
+                state.merge(of_child);
+            }
+        }
+        Ok(state)
     }
 
     async fn read_group_state(

@@ -127,6 +127,15 @@ impl MirrorRound<'_> {
         if !has_changes || !is_due || leader_state.unknown.iter().any(is_active) {
             return Ok(());
         }
+        // Until a child has its own state, a restore finds its sites in that of the parent.
+        for child in self.input.ownership().children.keys() {
+            if Some(*child) > leader_state.last_published_child {
+                if self.reader.group(*child).await?.is_none() {
+                    return Ok(());
+                }
+                leader_state.last_published_child = Some(*child);
+            }
+        }
         let sites: BTreeSet<_> = leader_state
             .written
             .keys()

@@ -3,7 +3,12 @@
 pub(crate) mod advance;
 pub(crate) mod verdict_counts;
 
-use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
+use std::{
+    collections::VecDeque,
+    ops::Range,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
 
 use actix::{MailboxError, Message};
 use async_trait::async_trait;
@@ -37,21 +42,38 @@ const RETRY: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_se
 /// Applies a group's entries to its sites.
 pub(crate) struct PartitionMachine {
     partition: Arc<Partition>,
+    /// The last entry that was applied before Raft started. Raft repeats those above the durable index.
+    resumed_at: Option<LogIndex>,
 }
 
 impl PartitionMachine {
     pub(crate) const fn new(partition: Arc<Partition>) -> Self {
-        Self { partition }
+        Self {
+            partition,
+            resumed_at: None,
+        }
     }
 
-    async fn apply_entries(
+    pub(crate) fn resuming(partition: Arc<Partition>) -> Self {
+        Self {
+            resumed_at: partition.applied().0.map(|it| it.index),
+            partition,
+        }
+    }
+
+    pub(crate) async fn apply_entries(
         &self,
-        entries: Vec<CommittedEntry>,
+        mut entries: Vec<CommittedEntry>,
     ) -> Result<Vec<Bytes>, PartitionError> {
         let _access = self.partition.acquire_shared().await?;
         let _applying = self.partition.applying.lock().await;
-        self.partition.check_next(&entries)?;
         let mut replies = Vec::with_capacity(entries.len());
+        replies.extend(
+            entries
+                .extract_if(.., |it| Some(it.position.index) <= self.resumed_at)
+                .map(|_| Bytes::new()),
+        );
+        self.partition.check_next(&entries)?;
         let mut entries = VecDeque::from(entries);
         while !entries.is_empty() {
             let plan = ApplyPlan::take_from(&self.partition, &mut entries)?;
@@ -70,6 +92,9 @@ impl PartitionMachine {
         metrics::counter!("ringtail_aggregate_entries_total").increment(plan.replies.len() as u64);
         metrics::counter!("ringtail_aggregate_events_total").increment(plan.batch.events);
         metrics::counter!("ringtail_aggregate_log_bytes_total").increment(plan.batch.log_bytes);
+        self.partition
+            .applied_events
+            .fetch_add(plan.batch.events, Relaxed);
         self.record_verdicts(&plan);
         let is_history = plan.batch.history.is_some();
         let last = plan.batch.positions.last().map(|position| position.index);
@@ -283,7 +308,7 @@ impl ApplyPlan {
         for (site, slice) in entry.slices() {
             let (begin, end) = (buffer.len(), buffer.len() + slice.code_count());
             self.batch.events += slice.event_count() as u64;
-            // If no generation takes the slice, the site has been deleted.
+            // If no generation takes the slice, the site has been deleted or belongs to another group.
             let mut code = Verdict::Dropped(DropReason::Erased).code();
             active_generations.for_each(site, index, |site, is_primary| {
                 code = Verdict::Accepted.code();

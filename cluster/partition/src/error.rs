@@ -24,6 +24,9 @@ pub enum PartitionError {
     /// The generation does not exist, is still being built, or has ended.
     #[error("generation {} of site {} is not built on this node", .0.generation, .0.site)]
     NotBuilt(SiteGeneration),
+    /// The sites of the partition are not those that the caller expects.
+    #[error("partition {0} has just been split; try again")]
+    Split(GroupId),
     /// An entry does not directly follow the last applied entry.
     #[error("group {group}: entry {index} does not follow the last applied entry {applied:?}")]
     Gap {
@@ -193,6 +196,7 @@ impl PartitionError {
             | Self::NotInitialized(_)
             | Self::Damaged(_)
             | Self::NotBuilt(_)
+            | Self::Split(_)
             | Self::Stopping(_)
             | Self::Behind { .. }
             | Self::DurableIndex { .. } => ErrorKind::Unavailable,

@@ -169,7 +169,7 @@ impl Partitions {
     }
 
     /// Proposes a history command and waits until it is applied locally. Returns false if it had no effect.
-    async fn change_history(
+    pub(crate) async fn change_history(
         &self,
         group: GroupId,
         body: partition_entry::Body,
@@ -283,7 +283,7 @@ impl Partition {
                 let size = command.len() as u64;
                 let decoded = decode_body(self.group, committed.position.index, command)?;
                 let Some(mut entry) = decoded else { continue };
-                self.clear_deleted_sites(&mut entry.body);
+                self.clear_absent_sites(&mut entry.body);
                 let day = entry.leader_time.utc_day();
                 let is_same_day = entries
                     .first()
@@ -300,14 +300,18 @@ impl Partition {
         Ok(entries)
     }
 
-    /// Clears the data of deleted sites so that it never reaches the archive.
-    fn clear_deleted_sites(&self, body: &mut partition_entry::Body) {
+    /// Clears the data of sites that were deleted or belong to another group, so that it never reaches the archive.
+    fn clear_absent_sites(&self, body: &mut partition_entry::Body) {
         let progress = self.progress.lock();
-        let is_deleted = |site: u64| progress.history.generations.is_deleted(SiteId(site));
+        let history = &progress.history;
+        let is_absent = |site: u64| {
+            history.generations.is_deleted(SiteId(site))
+                || history.ownership.is_foreign(SiteId(site))
+        };
         match body {
             partition_entry::Body::Events(batch) => {
                 for events in &mut batch.sites {
-                    if is_deleted(events.site) {
+                    if is_absent(events.site) {
                         // Keep an empty slice so that the other slices keep their positions.
                         *events = SiteEvents {
                             site: events.site,
@@ -316,7 +320,7 @@ impl Partition {
                     }
                 }
             }
-            partition_entry::Body::Site(command) if is_deleted(command.site) => {
+            partition_entry::Body::Site(command) if is_absent(command.site) => {
                 command.change = None;
             }
             _ => {}

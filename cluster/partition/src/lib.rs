@@ -43,11 +43,13 @@ mod site;
 mod site_hashes;
 mod snapshot;
 mod spawner;
+mod split;
 mod state;
 mod status;
 #[cfg(test)]
 mod tests;
 mod time_reset;
+mod usage;
 
 pub use checkpoint::maintenance::MaintenanceReport;
 pub use error::{PartitionError, SiteError};
@@ -73,6 +75,7 @@ pub use machine::{
 };
 pub use options::PartitionOptions;
 pub use partitions::Partitions;
+pub use rows::ownership::Ownership;
 pub use rows::{
     change_record::{ChangeRecord, SliceVerdicts},
     manifest::{ArchiveStart, RemovalProgressMap},
@@ -84,5 +87,11 @@ pub use site::{
 };
 pub use site_hashes::SiteHashes;
 pub use spawner::{ArbiterSpawner, LocalSpawner, Spawner, StartActor};
+pub use split::{
+    PartitionLayout,
+    child_copy::{ChildCopy, inherit_rows},
+    fence::SplitFence,
+};
+pub use state::folder_changes::{ChangedFolders, ManifestRevision, folder_of};
 pub use state::{context::PartitionDeps, memory_budget::MemoryBudget};
 pub use status::PartitionStatus;

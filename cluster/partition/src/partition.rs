@@ -25,6 +25,7 @@ use crate::{
     },
     scrub::CopyRequest,
     site::sites::ActiveSites,
+    split::{fence::UnappliedSplits, foreign_rows::cleared_split},
     state::{
         context::{Counters, PartitionContext, PartitionDeps},
         last_data_index::LastDataIndex,
@@ -47,6 +48,8 @@ pub(crate) struct Partition {
     pub(crate) roll_ups: Mutex<RollUpQueue>,
     /// The earliest time at which applying may wait for another eviction to free memory.
     pub(crate) next_eviction_ms: AtomicU64,
+    /// The number of events that were applied since the partition was opened.
+    pub(crate) applied_events: AtomicU64,
     /// Held while entries are applied. Any other holder sees all sites at the same index.
     pub(crate) applying: tokio::sync::Mutex<()>,
     /// Take the read lock to access rows or sites, and the write lock to replace them all. Only the outermost caller
@@ -65,6 +68,7 @@ pub(crate) struct Partition {
     pub(crate) verdict_cache: Mutex<Option<VerdictCache>>,
     /// The requests for copies of sites, which the next history command serves.
     pub(crate) copy_requests: Mutex<Vec<CopyRequest>>,
+    pub(crate) unapplied_splits: Mutex<UnappliedSplits>,
     /// The number of bytes received of the current incoming snapshot.
     received_bytes: Mutex<Weak<AtomicU64>>,
 }
@@ -105,6 +109,7 @@ impl Partition {
             context,
             node,
             roll_ups: Mutex::default(),
+            applied_events: AtomicU64::new(0),
             next_eviction_ms: AtomicU64::new(0),
             applying: tokio::sync::Mutex::default(),
             state_lock: tokio::sync::RwLock::default(),
@@ -115,6 +120,7 @@ impl Partition {
             recent_verdicts: Mutex::default(),
             verdict_cache: Mutex::default(),
             copy_requests: Mutex::default(),
+            unapplied_splits: Mutex::default(),
             received_bytes: Mutex::default(),
         }))
     }
@@ -277,6 +283,7 @@ fn read_progress(
     if let Some(row) = snapshot.get(&CheckpointedIndex::KEY)? {
         progress.checkpointed = CheckpointedIndex::decode(&row)?;
     }
+    progress.cleared_split = cleared_split(&*snapshot)?;
     // Without an archive, the stored retention bound no longer applies.
     if is_archive_enabled || progress.history.manifest.archived().is_some() {
         let bound = snapshot.get(&RetentionBound::KEY)?;

@@ -122,8 +122,8 @@ impl Partitions {
 
     /// Returns the mapping from sites to partitions.
     #[must_use]
-    pub fn slots(&self) -> &SlotTable {
-        &self.node.slots
+    pub fn slots(&self) -> Arc<SlotTable> {
+        Arc::clone(&self.node.layout.read().slots)
     }
 
     /// Returns the Raft group of a partition.
@@ -197,6 +197,8 @@ impl Partitions {
         partition.check_initialized()?;
         partition.check_active(site)?;
         let view = partition.sites.request(site, || View).await?;
+        // A split in the meantime has discarded the site's unwritten changes.
+        self.check_sites(partition.group, [site.site])?;
         view.map_err(|error| partition.site_error(site, error))
     }
 
@@ -260,6 +262,31 @@ impl Partitions {
         run_maintenance_rounds(&self.replicas(), true).await
     }
 
+    /// Like [`Self::checkpoint_all`], for one group.
+    ///
+    /// # Errors
+    /// Fails if the partition is not on this node, or if the store or the group has failed.
+    #[boxed]
+    pub async fn checkpoint_group(
+        &self,
+        group: GroupId,
+    ) -> Result<MaintenanceReport, PartitionError> {
+        self.replica(group)?.maintenance.run_once(true).await
+    }
+
+    /// Advances a group's durable index as far as its existing checkpoints allow.
+    ///
+    /// # Errors
+    /// See [`Self::checkpoint_group`].
+    #[boxed]
+    pub async fn advance_durable_index(&self, group: GroupId) -> Result<(), PartitionError> {
+        self.replica(group)?
+            .maintenance
+            .advance_durable_index(true)
+            .await
+            .map(drop)
+    }
+
     /// Returns the status of each partition, sorted by group.
     #[must_use]
     pub fn status(&self) -> Vec<PartitionStatus> {
@@ -316,7 +343,9 @@ impl Partitions {
     }
 
     pub(crate) fn replica_for_site(&self, site: SiteId) -> Result<Arc<Replica>, PartitionError> {
-        self.replica(self.node.slots.group_of(site))
+        let group = self.slots().group_of(site);
+        self.check_sites(group, [site])?;
+        self.replica(group)
     }
 }
 

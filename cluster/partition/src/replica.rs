@@ -15,15 +15,8 @@ use tokio::{
 };
 
 use crate::{
-    apply::PartitionMachine,
-    checkpoint::maintenance::Maintenance,
-    error::PartitionError,
-    log_source::DurableIndexSink,
-    machine::SiteMachine,
-    options::PartitionOptions,
-    partition::Partition,
-    state::{context::PartitionDeps, node_state::SharedNodeState},
-    status::PartitionStatus,
+    apply::PartitionMachine, checkpoint::maintenance::Maintenance, error::PartitionError,
+    log_source::DurableIndexSink, partition::Partition, status::PartitionStatus,
 };
 
 /// One open partition.
@@ -37,18 +30,14 @@ pub(crate) struct Replica {
 }
 
 impl Replica {
-    /// Reads the durable index, replays the log after it and starts the maintenance task.
+    /// Replays the log after the durable index and starts the maintenance task.
     pub(crate) async fn open(
         raft: &RaftNode,
-        group: GroupId,
-        machine: Arc<dyn SiteMachine>,
-        deps: &PartitionDeps,
-        options: &PartitionOptions,
-        node: &Arc<SharedNodeState>,
+        partition: Arc<Partition>,
     ) -> Result<Arc<Self>, PartitionError> {
-        let partition =
-            Partition::open(group, machine, deps.clone(), options.clone(), node.clone())?;
-        let raft_machine = Arc::new(PartitionMachine::new(partition.clone()));
+        let context = Arc::clone(&partition.context);
+        let (group, deps, options) = (context.group, &context.deps, &context.options);
+        let raft_machine = Arc::new(PartitionMachine::resuming(partition.clone()));
         let raft = match raft.open_group(group, raft_machine).await {
             Ok(raft) => raft,
             Err(error) => {

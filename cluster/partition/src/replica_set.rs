@@ -8,6 +8,7 @@ use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{
     error::PartitionError,
+    partition::Partition,
     partitions::{Partitions, ReplicaEntry},
     replica::Replica,
 };
@@ -25,6 +26,26 @@ impl Partitions {
         raft: &RaftNode,
         group: GroupId,
     ) -> Result<Group, PartitionError> {
+        self.start_replica(raft, group, None).await
+    }
+
+    pub(crate) fn load_partition(&self, group: GroupId) -> Result<Arc<Partition>, PartitionError> {
+        Partition::open(
+            group,
+            self.machine.clone(),
+            self.deps.clone(),
+            self.options.clone(),
+            self.node.clone(),
+        )
+    }
+
+    /// Like [`Self::open_replica`], for a partition that may be loaded already.
+    pub(crate) async fn start_replica(
+        &self,
+        raft: &RaftNode,
+        group: GroupId,
+        loaded: Option<Arc<Partition>>,
+    ) -> Result<Group, PartitionError> {
         {
             let mut replica_set = self.replica_set.write();
             if replica_set.is_stopping {
@@ -40,9 +61,9 @@ impl Partitions {
             self.node.set_replicas(replica_set.replicas.len());
         }
         let mut transition = TransitionGuard::new(self, group);
-        let machine = self.machine.clone();
-        let opening = Replica::open(raft, group, machine, &self.deps, &self.options, &self.node);
-        let replica = opening.await?;
+        self.discard_unfinished_copy(raft, group).await?;
+        let replica =
+            Replica::open(raft, loaded.map_or_else(|| self.load_partition(group), Ok)?).await?;
         if !transition.open(&replica) {
             drop(replica.stop_maintenance());
             replica.partition.close().await;

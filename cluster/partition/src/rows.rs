@@ -8,5 +8,6 @@ pub(crate) mod durable_index_row;
 pub(crate) mod generations;
 pub(crate) mod group_history;
 pub(crate) mod manifest;
+pub(crate) mod ownership;
 pub(crate) mod recorded_since;
 pub(crate) mod retention_bound;

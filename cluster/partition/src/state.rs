@@ -3,6 +3,7 @@
 pub(crate) mod active_generations;
 pub(crate) mod context;
 pub(crate) mod failure;
+pub(crate) mod folder_changes;
 pub(crate) mod index_runs;
 pub(crate) mod last_data_index;
 pub(crate) mod log_holds;

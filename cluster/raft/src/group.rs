@@ -423,7 +423,11 @@ impl Group {
     }
 
     /// Runs a pre-vote and starts an election if a majority would vote for this node.
-    pub(crate) async fn stand_for_election(&self) -> Result<(), RaftError> {
+    ///
+    /// # Errors
+    /// Fails if the group has stopped.
+    #[boxed]
+    pub async fn stand_for_election(&self) -> Result<(), RaftError> {
         if !self.may_lead() {
             return Ok(());
         }

@@ -1,13 +1,14 @@
-//! The log of a group that is restored from another ring's data, with this node as its only member.
+//! The log of a group that is restored from another ring's data, with this node as its only member, or that continues the log of
+//! its parent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use openraft::EmptyNode;
-use ringtail_log::{GroupLog, SegmentLog, Vote};
-use ringtail_proto::{GroupId, NodeId};
-use ringtail_runtime::boxed;
+use ringtail_log::{GroupLog, LogError, SegmentLog, Vote};
+use ringtail_proto::{GroupId, LogIndex, NodeId};
+use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::convert;
 use crate::error::RaftError;
@@ -65,6 +66,35 @@ impl RestoredLog {
         Ok(())
     }
 
+    /// Appends the next entries of another group's log unchanged, up to a committed entry.
+    ///
+    /// # Errors
+    /// Fails if that log lacks the entries, or if this one cannot be written.
+    #[boxed]
+    pub async fn copy_from(
+        &mut self,
+        source: GroupId,
+        through: LogPosition,
+    ) -> Result<(), RaftError> {
+        let (source, first) = (
+            self.log.log().group(source),
+            LogIndex(self.last.index.0 + 1),
+        );
+        let read =
+            spawn_blocking(move || source.read(first, LogIndex(through.index.0 + 1), u64::MAX))
+                .await;
+        let entries = read.map_err(|_| RaftError::Log(LogError::Closed))??;
+        if self.last.index.0 + entries.len() as u64 != through.index.0 {
+            return Err(RaftError::Format {
+                subject: "log",
+                reason: format!("it lacks entries from {first} to {through}"),
+            });
+        }
+        durably(|on_durable| self.log.append(entries, on_durable)).await?;
+        self.last = through;
+        Ok(())
+    }
+
     /// Returns the position of the last entry, or the durable index if the log is empty.
     #[must_use]
     pub const fn last(&self) -> LogPosition {
@@ -84,6 +114,12 @@ impl RestoredLog {
             node: self.node,
             is_committed: false,
         };
+        // A discarded replica of a child may have voted in a later term.
+        let vote = self
+            .log
+            .vote()
+            .filter(|earlier| earlier.term >= vote.term)
+            .unwrap_or(vote);
         durably(|on_durable| self.log.save_vote(vote, on_durable)).await?;
         Ok(())
     }

@@ -112,7 +112,7 @@ impl Placement {
 
     /// Moves leadership from nodes that lead many groups to replicas that lead few, until no move helps. Each move
     /// reduces the sum of squared counts, so the loop terminates.
-    fn balance_leaders(&mut self) {
+    pub(crate) fn balance_leaders(&mut self) {
         let mut leaders = self.leaders();
         loop {
             let mut has_changed = false;

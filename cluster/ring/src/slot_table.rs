@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use ringtail_proto::{GroupId, SiteId, Slot};
 use serde::{Deserialize, Serialize};
 
+use crate::SlotSet;
+
 /// The group of each of the 4,096 slots. Using a table instead of a formula lets one group be split later without
 /// moving the sites of the others.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +63,22 @@ impl SlotTable {
             .groups
             .get(usize::from(slot.0))
             .expect("a table has every slot and slots come from sites")
+    }
+
+    /// Returns every second slot of a group.
+    #[must_use]
+    pub fn half_of(&self, group: GroupId) -> SlotSet {
+        let mut turns = [false, true].into_iter().cycle();
+        SlotSet::matching(|slot| self.group_of_slot(slot) == group && turns.next() == Some(true))
+    }
+
+    /// Gives slots to a partition.
+    pub fn assign(&mut self, slots: &SlotSet, partition: GroupId) {
+        for (slot, group) in (0..).map(Slot).zip(&mut self.groups) {
+            if slots.contains(slot) {
+                *group = partition;
+            }
+        }
     }
 
     /// Returns the number of slots of each partition that has any.

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 use ringtail_proto::{GroupId, NodeId};
-use ringtail_ring::{Placement, PlacementOptions, PlacementPlan, RingNode};
+use ringtail_ring::{
+    GroupWeight, GroupWeights, Placement, PlacementOptions, PlacementPlan, RingNode,
+};
 
 fn groups(count: u32) -> Vec<GroupId> {
     (1..=count).map(GroupId).collect()
@@ -290,4 +292,62 @@ proptest! {
         let gained = after.loads().get(&NodeId(offset + node_count)).copied().unwrap_or_default();
         prop_assert!(gained * 2 >= ideal, "the new node holds {}, ideal {}", gained, ideal);
     }
+}
+
+/// Gives this weight to the first `count` groups that have a replica on a node.
+fn heavy_groups(
+    placement: &Placement,
+    node: NodeId,
+    count: usize,
+    weight: GroupWeight,
+) -> GroupWeights {
+    let groups = placement
+        .groups
+        .iter()
+        .filter(|(_, hosts)| hosts.contains(&node));
+    groups
+        .take(count)
+        .map(|(group, _)| (*group, weight))
+        .collect()
+}
+
+#[test]
+fn busy_or_large_groups_are_spread_over_the_nodes_and_stay_in_all_zones() {
+    let nodes = zoned(&[2, 2, 2]);
+    for (events_per_second, bytes) in [(10_000, 0), (0, 1 << 40), (u64::MAX, u64::MAX)] {
+        let before = place(32, &nodes);
+        let weights = heavy_groups(
+            &before,
+            nodes[0].id,
+            4,
+            GroupWeight {
+                events_per_second,
+                bytes,
+            },
+        );
+        assert!(before.usage_percents(6, &weights)[0] > 180);
+        let mut after = before.clone();
+        after.balance(&nodes, &weights);
+        assert!(after.usage_percents(6, &weights)[0] <= 110, "{after:?}");
+        assert!(PlacementPlan::between(&before, &after).copies() <= 12);
+        for hosts in after.groups.values() {
+            let zones = nodes
+                .iter()
+                .filter(|node| hosts.contains(&node.id))
+                .map(|node| &node.zone);
+            assert_eq!(BTreeSet::from_iter(zones).len(), 3);
+        }
+    }
+}
+
+#[test]
+fn weights_move_nothing_if_every_node_has_every_group() {
+    let nodes = nodes(1..=3);
+    let mut placement = place(4, &nodes);
+    let weight = GroupWeight {
+        events_per_second: 10_000,
+        bytes: 1 << 40,
+    };
+    placement.balance(&nodes, &heavy_groups(&placement, NodeId(1), 1, weight));
+    assert_eq!(placement, place(4, &nodes));
 }

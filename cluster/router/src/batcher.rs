@@ -54,6 +54,7 @@ pub(crate) struct Batcher {
 #[derive(Clone)]
 pub(crate) struct BatcherDeps {
     pub(crate) group: GroupId,
+    pub(crate) router: crate::router::divided::WeakRouter,
     pub(crate) inbox: Arc<Inbox>,
     pub(crate) rounds: Arc<Rounds>,
     pub(crate) leadership: Arc<dyn GroupLeadership>,

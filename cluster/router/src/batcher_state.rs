@@ -49,7 +49,7 @@ impl Pipeline {
     const fn uncommitted_mut(&mut self, kind: EntryKind) -> &mut usize {
         match kind {
             EntryKind::Live | EntryKind::Import | EntryKind::Command => &mut self.uncommitted,
-            EntryKind::Peer | EntryKind::Spool => &mut self.uncommitted_encoded,
+            EntryKind::Peer | EntryKind::Spool | EntryKind::Part => &mut self.uncommitted_encoded,
         }
     }
 

@@ -43,6 +43,8 @@ pub(crate) enum EntryKind {
     Peer,
     /// An entry from the spool, which does its own retries.
     Spool,
+    /// One group's part of an entry from before a split. It is retried, but only the whole entry is spooled.
+    Part,
 }
 
 impl EntryKind {
@@ -52,7 +54,7 @@ impl EntryKind {
     }
 
     pub(crate) const fn is_retried(self) -> bool {
-        matches!(self, Self::Live | Self::Import | Self::Command)
+        matches!(self, Self::Live | Self::Import | Self::Command | Self::Part)
     }
 }
 

@@ -51,7 +51,7 @@ pub use link::{
     TonicLink,
 };
 pub use options::RouterOptions;
-pub use replicated_log::{Proposed, RaftLog, ReplicatedLog};
+pub use replicated_log::{EntryFence, Proposed, RaftLog, ReplicatedLog};
 pub use ringtail_proto::Durability;
 pub use router::{Executor, GroupRoute, Router, RouterDeps};
 pub use service::{Callers, EventsService};

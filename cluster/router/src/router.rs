@@ -1,13 +1,15 @@
 //! The router, which delivers a site's submissions to the log of its group.
 
+pub(crate) mod divided;
 mod encoded;
 mod group_queue;
 pub(crate) mod rounds;
 mod start;
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use actix_rt::{Arbiter, ArbiterHandle};
+use arc_swap::ArcSwap;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use ringtail_proto::{
@@ -76,11 +78,16 @@ pub struct Router {
     inner: Arc<RouterInner>,
 }
 
+/// The slot table, and a queue for each of its groups.
+struct Routes {
+    slots: SlotTable,
+    queues: BTreeMap<GroupId, Arc<GroupQueue>>,
+}
+
 struct RouterInner {
     options: RouterOptions,
-    slots: SlotTable,
-    /// Sorted by group.
-    group_queues: Vec<GroupQueue>,
+    routes: ArcSwap<Routes>,
+    batchers: start::BatcherFactory,
     rounds: Arc<Rounds>,
     /// Ends the task that runs the rounds.
     shut_down: Notify,
@@ -149,7 +156,7 @@ impl Router {
     /// Returns the group of a site.
     #[must_use]
     pub fn group_of(&self, site: SiteId) -> GroupId {
-        self.inner.slots.group_of(site)
+        self.inner.routes.load().slots.group_of(site)
     }
 
     /// Submits events of one site without blocking. An import mark may be submitted without events.
@@ -191,7 +198,8 @@ impl Router {
         self.inner.gate.stop();
         self.inner.spool.stop();
         self.inner.shut_down.notify_one();
-        let draining = self.inner.group_queues.iter().map(|group_queue| {
+        let routes = self.inner.routes.load_full();
+        let draining = routes.queues.values().map(|group_queue| {
             let (sender, done) = oneshot::channel();
             group_queue.batcher.do_send(Drain(sender));
             done
@@ -201,10 +209,9 @@ impl Router {
         if !is_drained {
             tracing::warn!(?deadline, "router is stopping with entries in flight");
         }
-        let stopping = self
-            .inner
-            .group_queues
-            .iter()
+        let stopping = routes
+            .queues
+            .values()
             .map(|group_queue| group_queue.batcher.send(Stop));
         // Sending fails only if the batcher has already stopped.
         drop(join_all(stopping.collect::<Vec<_>>()).await);
@@ -267,7 +274,7 @@ impl Router {
             reply_sender,
             admission_permit,
         })?;
-        self.notify_batcher(group_queue, count, is_live);
+        self.notify_batcher(&group_queue, count, is_live);
         self.inner.metrics.submitted(count, self.bytes_in_flight());
         Ok(submission)
     }
@@ -285,7 +292,12 @@ impl Router {
         let rounds = async {
             loop {
                 self.inner.rounds.wait_for_end().await;
-                self.inner.group_queues.iter().for_each(GroupQueue::flush);
+                self.inner
+                    .routes
+                    .load()
+                    .queues
+                    .values()
+                    .for_each(|it| it.flush());
             }
         };
         tokio::select! {
@@ -322,12 +334,8 @@ impl Router {
         self.inner.budget.reserve(site, events, bytes)
     }
 
-    fn group_queue(&self, group: GroupId) -> Result<&GroupQueue, RouteError> {
-        let group_queues = &self.inner.group_queues;
-        let position = group_queues.binary_search_by_key(&group, |group_queue| group_queue.group);
-        let group_queue = position
-            .ok()
-            .and_then(|position| group_queues.get(position));
+    fn group_queue(&self, group: GroupId) -> Result<Arc<GroupQueue>, RouteError> {
+        let group_queue = self.inner.routes.load().queues.get(&group).cloned();
         group_queue.ok_or(RouteError::UnknownGroup(group))
     }
 

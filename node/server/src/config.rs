@@ -94,8 +94,11 @@ documented_settings! {
         pub proxy_protocol: bool,
         /// An MMDB file (GeoLite2 City or DB-IP City Lite) that adds regions and cities; empty for countries only.
         pub city_database_file: PathBuf,
-        /// The number of partition groups, 1 to 256. It is fixed when the data directory is created.
+        /// The number of partitions of a new ring, 1 to 256. `ringtail partitions` raises it later.
         pub partitions: u32,
+        /// The seconds between measurements of the partitions' load and size, by which the ring moves replicas. At most 86400; 0 stops
+        /// the measurements. Use the same value on all nodes.
+        pub rebalance_interval_seconds: u64,
         /// The number of threads each for HTTP, site actors and SQL, 1 to 256.
         pub threads: usize,
         /// The memory in bytes that the node aims to stay within, at least 536870912. Sites are evicted when usage
@@ -158,7 +161,7 @@ documented_settings! {
         /// Checkpointed events are archived after at most this many seconds, 1 to 86400.
         pub archive_seal_seconds_max: u64,
         /// This many days after a month has ended, its visits and rollups move from the store to sealed files in the archive. At most
-        /// 36500; 0 seals no further months. Use the same value on all nodes.
+        /// 36500; 0 seals no further months, and neither does a node without an archive. Use the same value on all nodes.
         pub history_seal_days: u32,
         /// The disk space in bytes for caching the sealed files of a bucket, 16777216 to 1099511627776.
         pub history_cache_bytes_max: u64,
@@ -263,7 +266,8 @@ impl Default for Config {
             trusted_proxies: Vec::new(),
             proxy_protocol: false,
             city_database_file: PathBuf::new(),
-            partitions: 16,
+            partitions: 4,
+            rebalance_interval_seconds: 3_600,
             threads: std::thread::available_parallelism().map_or(1, usize::from),
             memory_bytes_max: MemoryLimit::default_bytes(),
             site_events_per_second_max: 20_000,
@@ -290,7 +294,7 @@ impl Default for Config {
             mirror_cache_bytes: 0,
             mirror_fills_replicas: true,
             archive_seal_seconds_max: 600,
-            history_seal_days: 0,
+            history_seal_days: 35,
             history_cache_bytes_max: 4 << 30,
             sql_memory_bytes_max: 2 << 30,
             sql_seconds_max: 120,
@@ -352,6 +356,11 @@ impl Config {
         })
     }
 
+    pub(crate) fn rebalance_interval(&self) -> Option<Duration> {
+        (self.rebalance_interval_seconds > 0)
+            .then(|| Duration::from_secs(self.rebalance_interval_seconds))
+    }
+
     /// Validates all values. This runs before anything is written to disk.
     fn validate(&self) -> Result<(), ExitError> {
         let checked = self
@@ -364,6 +373,12 @@ impl Config {
     fn validate_ranges(&self) -> Result<(), String> {
         let ranges = [
             ("partitions", u64::from(self.partitions), 1, 256),
+            (
+                "rebalance_interval_seconds",
+                self.rebalance_interval_seconds,
+                0,
+                86_400,
+            ),
             ("threads", self.threads as u64, 1, 256),
             (
                 "memory_bytes_max",
@@ -473,9 +488,6 @@ impl Config {
         if !["", archive::OWN, archive::NONE].contains(&self.archive.as_str()) {
             StoreLocation::parse(&self.archive).map_err(|error| error.to_string())?;
         }
-        if self.history_seal_days > 0 && ["", archive::NONE].contains(&self.archive.as_str()) {
-            return Err("history_seal_days needs an archive".to_owned());
-        }
         if !self.backup_to.is_empty() {
             parse_location(&self.backup_to).map_err(|error| format!("backup_to: {error}"))?;
         }
@@ -543,10 +555,10 @@ mod tests {
             http_address: Some("127.0.0.1:2".parse().unwrap()),
             ..ConfigFlags::default()
         };
-        let text = "http_address = \"127.0.0.1:1\"\npartitions = 4\n";
+        let text = "http_address = \"127.0.0.1:1\"\npartitions = 5\n";
         let config = load_text(text, flags).unwrap();
         assert_eq!(config.http_address.port(), 2);
-        assert_eq!(config.partitions, 4);
+        assert_eq!(config.partitions, 5);
         assert_eq!(config.grpc_address.port(), 7001);
     }
 
@@ -555,6 +567,7 @@ mod tests {
         for (text, expected) in [
             ("portitions = 4", "portitions"),
             ("partitions = 0", "1 and 256"),
+            ("rebalance_interval_seconds = 86401", "0 and 86400"),
             ("memory_bytes_max = 1024", " 536870912 "),
             ("http_address = \"nowhere\"", "127.0.0.1:8080"),
             ("trusted_proxies = [\"10.0.0.1/33\"]", "10.0.0.1/33"),
@@ -562,10 +575,6 @@ mod tests {
             ("peer_advertised = \"x\"", "HOST:PORT"),
             ("history_seal_days = 36501", "history_seal_days"),
             ("history_cache_bytes_max = 0", "history_cache_bytes_max"),
-            (
-                "history_seal_days = 35\narchive = \"none\"",
-                "needs an archive",
-            ),
             ("archive = \"s4://bucket\"", "s4://bucket"),
             ("log = \"loud=louder\"", "\"loud=louder\""),
             ("log = \"ringtail=debug,warning\"", "warning=trace"),

@@ -17,6 +17,7 @@ use ringtail_backup::{BackupRestorer, RecoveryTarget};
 use ringtail_cli::print_note;
 use ringtail_membership::data_directory::{BOOTSTRAP_NODE, DataDirectory, RecoveryFence};
 use ringtail_metadata::{ClusterId, Erasure, restore_exclusions, skip_lost_entries};
+use ringtail_partition::inherit_rows;
 use ringtail_proto::GroupId;
 use ringtail_runtime::{Clock as _, SystemClock};
 use ringtail_services::archive::exclusions;
@@ -159,6 +160,10 @@ async fn write_groups(
             }
             // The first node of a ring initializes the groups that have no members.
             PartitionSource::Lost => {}
+        }
+        if plan.inherited.contains(group) {
+            inherit_rows(&*target.store, *group, &plan.metadata.view.slots())
+                .map_err(ExitError::failure)?;
         }
         on_group_done(*group);
     }

@@ -164,7 +164,13 @@ impl ringtail_sql::SqlCaller for AuthenticatedReader {
             let running = shares
                 .wait_for(SharedResource::SqlStatements, caller, None)
                 .await;
-            Ok(Box::new((running, queued)) as Box<dyn Send + Sync>)
+            let turn = self
+                .reports
+                .access
+                .wait_for_turn(caller, None)
+                .await
+                .map_err(sql_error)?;
+            Ok(Box::new((turn, running, queued)) as Box<dyn Send + Sync>)
         })
     }
 

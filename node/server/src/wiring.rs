@@ -108,6 +108,7 @@ impl RunningNode {
             tls_directory: data.tls(),
             commit: env!("BUILD_COMMIT"),
             backup_schedule: config.backup_schedule(),
+            rebalance_interval: config.rebalance_interval(),
             sealed: SealedHistory {
                 node: core.identity.node,
                 store: Arc::clone(&core.store),

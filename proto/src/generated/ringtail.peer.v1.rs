@@ -3152,6 +3152,9 @@ pub struct NodeLookRequest {
     /// The sites whose generations to report.
     #[prost(uint64, repeated, tag = "1")]
     pub sites: ::prost::alloc::vec::Vec<u64>,
+    /// Whether the reply has the sizes of the replicas.
+    #[prost(bool, tag = "2")]
+    pub includes_sizes: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct NodeLookReply {
@@ -3208,6 +3211,12 @@ pub struct GroupLook {
     /// Absent if the node is too old to report it.
     #[prost(message, optional, tag = "12")]
     pub archive_backlog: ::core::option::Option<ArchiveBacklogLook>,
+    /// The number of events that the replica has applied since it was opened.
+    #[prost(uint64, tag = "13")]
+    pub events: u64,
+    /// The size of the replica on the node's disk.
+    #[prost(uint64, tag = "14")]
+    pub disk_bytes: u64,
 }
 /// The archive files that a replica lacks. It lacks none if the nodes share one archive.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4618,6 +4627,9 @@ pub struct FollowRequest {
     /// Whether to add how reports count each event.
     #[prost(bool, tag = "5")]
     pub with_counted: bool,
+    /// The number of the group's splits that the subscriber knows. The replica must know as many.
+    #[prost(uint32, tag = "6")]
+    pub splits: u32,
 }
 /// The position just after an event in the group's log.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -6,7 +6,7 @@ pub struct PartitionEntry {
     /// around a `TimeReset`.
     #[prost(int64, tag = "1")]
     pub stamp_ms: i64,
-    #[prost(oneof = "partition_entry::Body", tags = "2, 3, 4, 5, 6, 7")]
+    #[prost(oneof = "partition_entry::Body", tags = "2, 3, 4, 5, 6, 7, 8")]
     pub body: ::core::option::Option<partition_entry::Body>,
 }
 /// Nested message and enum types in `PartitionEntry`.
@@ -26,6 +26,8 @@ pub mod partition_entry {
         /// Sent only once all nodes have feature level 8.
         #[prost(message, tag = "7")]
         TimeReset(super::TimeReset),
+        #[prost(message, tag = "8")]
+        Split(super::SplitChange),
     }
 }
 /// Sets the group's time to that of this entry, after a wrong clock has moved it into the future.
@@ -525,6 +527,21 @@ pub struct GenerationBegin {
     #[prost(bytes = "bytes", tag = "2")]
     pub rules: ::prost::bytes::Bytes,
 }
+/// Moves a group to the next phase of a split.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SplitChange {
+    /// The group that the entry is for. A child's log begins with the entries of its parent, and the child ignores these.
+    #[prost(uint32, tag = "1")]
+    pub group: u32,
+    #[prost(enumeration = "SplitPhase", tag = "2")]
+    pub phase: i32,
+    /// The group's latest child, or 0 if it has none.
+    #[prost(uint32, tag = "3")]
+    pub child: u32,
+    /// For the first phase, a bitmap of the slots that the child takes.
+    #[prost(bytes = "bytes", tag = "4")]
+    pub slots: ::prost::bytes::Bytes,
+}
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum ArchiveTable {
@@ -557,6 +574,43 @@ impl ArchiveTable {
             "ARCHIVE_TABLE_VISITS" => Some(Self::Visits),
             "ARCHIVE_TABLE_CHANGES" => Some(Self::Changes),
             "ARCHIVE_TABLE_SEALED" => Some(Self::Sealed),
+            _ => None,
+        }
+    }
+}
+/// The phases of a parent, in order. A child begins by dividing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum SplitPhase {
+    /// The group takes no part in a split.
+    Idle = 0,
+    /// The sites have left, but replicas of the child are still made from this group's rows and log.
+    HandingOver = 1,
+    /// The child still uses this group's archive files.
+    Sharing = 2,
+    /// The group rewrites its archive files with only its own sites.
+    Dividing = 3,
+}
+impl SplitPhase {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Idle => "SPLIT_PHASE_IDLE",
+            Self::HandingOver => "SPLIT_PHASE_HANDING_OVER",
+            Self::Sharing => "SPLIT_PHASE_SHARING",
+            Self::Dividing => "SPLIT_PHASE_DIVIDING",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "SPLIT_PHASE_IDLE" => Some(Self::Idle),
+            "SPLIT_PHASE_HANDING_OVER" => Some(Self::HandingOver),
+            "SPLIT_PHASE_SHARING" => Some(Self::Sharing),
+            "SPLIT_PHASE_DIVIDING" => Some(Self::Dividing),
             _ => None,
         }
     }

@@ -513,7 +513,7 @@ impl Archive {
             let found = self.store.get(&full).await?;
             let size = found.meta.size;
             if size <= limit {
-                Ok(Ok(found.bytes().await?))
+                Ok(Ok(local_files::content(found).await?))
             } else {
                 Ok(Err(size))
             }

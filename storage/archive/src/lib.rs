@@ -74,7 +74,9 @@ pub use object_path::{ObjectPath, group_and_term, received_date};
 pub use object_writer::BuiltObject;
 pub use orphans::OrphanPlan;
 pub use replay::{EventSlice, Replay, ReplayItem, ReplayStep};
-pub use rewrite::{RewriteOutcome, RowView, contains_row, for_each_event, for_each_row, rewrite};
+pub use rewrite::{
+    RewriteOutcome, RowView, contains_row, for_each_event, for_each_row, rewrite, rewrite_for,
+};
 pub use scan::{RowGroup, event_rows};
 pub use sealed::{SealedPath, SealedReader};
 pub use selection::ArchiveSelection;

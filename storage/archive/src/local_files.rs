@@ -1,12 +1,37 @@
-//! File system support for local archives: syncing files, and removing the leftovers of interrupted writes.
+//! File system support for local archives: reading and syncing files, and removing the leftovers of interrupted writes.
 
 use std::{
     fs::{self, File},
-    io,
+    io::{self, Read as _},
     path::{Path, PathBuf},
 };
 
+use bytes::Bytes;
+use object_store::{GetResult, GetResultPayload};
+
 use crate::{cluster_file::ARCHIVE_PATH, error::ArchiveError};
+
+/// Returns the content of a whole object.
+///
+/// A file's buffer is allocated on the calling thread. The allocator returns memory to the thread that requested it, so each idle
+/// thread of the blocking pool would keep the largest files that it has read.
+pub(crate) async fn content(object: GetResult) -> object_store::Result<Bytes> {
+    let GetResultPayload::File(file, _) = object.payload else {
+        return object.bytes().await;
+    };
+    let size = object.meta.size;
+    let mut buffer = Vec::with_capacity(size as usize);
+    let read = ringtail_runtime::spawn_blocking(move || {
+        file.take(size)
+            .read_to_end(&mut buffer)
+            .map(|_| buffer.into())
+    });
+    let content = read.await.map_err(io::Error::from).flatten();
+    content.map_err(|error| object_store::Error::Generic {
+        store: "archive",
+        source: error.into(),
+    })
+}
 
 /// Syncs a file and all folders between it and the archive's directory. The object store writes and renames files
 /// without syncing them.

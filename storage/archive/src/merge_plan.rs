@@ -7,6 +7,9 @@ use ringtail_proto::{GroupId, LogIndex, stored::ArchiveObject};
 
 use crate::{archive::path_of, object_path::ObjectPath, table::TableKind};
 
+/// An object with at most this many rows adds little to the cost of a merge.
+const CHEAP_ROWS_MAX: u64 = 4_096;
+
 /// Thresholds for merging.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MergeOptions {
@@ -91,7 +94,15 @@ impl MergePlan {
                     options.objects_min.max(2)
                 };
                 let runs = runs(day, options).into_iter();
-                let runs = runs.filter(|run| run.len() >= objects_min);
+                let runs = runs
+                    .map(|run| {
+                        if received < today {
+                            run
+                        } else {
+                            without_dominant(run)
+                        }
+                    })
+                    .filter(|run| run.len() >= objects_min);
                 merges.extend(runs.map(|objects| PlannedMerge {
                     table,
                     group,
@@ -142,6 +153,17 @@ fn runs(objects: &[DatedObject<'_>], options: MergeOptions) -> Vec<Vec<ArchiveOb
         }
     }
     runs
+}
+
+/// Leaves out the first objects of a run while each has more rows than all later ones together. Otherwise, every merge of a few new
+/// rows would rewrite the whole day.
+fn without_dominant(run: Vec<ArchiveObject>) -> Vec<ArchiveObject> {
+    let mut later_rows: u64 = run.iter().map(|object| object.rows).sum();
+    let rest = run.into_iter().skip_while(|object| {
+        later_rows -= object.rows;
+        object.rows > later_rows.max(CHEAP_ROWS_MAX)
+    });
+    rest.collect()
 }
 
 impl PlannedMerge {

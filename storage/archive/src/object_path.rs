@@ -44,6 +44,12 @@ impl ObjectPath {
         Self::parse(std::str::from_utf8(path).ok()?)
     }
 
+    /// Returns the folder of a group's objects of one table and day, with a final slash.
+    #[must_use]
+    pub fn folder(table: TableKind, group: GroupId, received: Date) -> String {
+        format!("v1/table={table}/group={group}/received={received}/")
+    }
+
     /// Returns true if both objects may hold rows of the same entries.
     #[must_use]
     pub fn overlaps(&self, other: &Self) -> bool {
@@ -84,10 +90,8 @@ impl fmt::Display for ObjectPath {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             formatter,
-            "v1/table={}/group={}/received={}/{:020}-{:020}-{}-{}.parquet",
-            self.table,
-            self.group,
-            self.received,
+            "{}{:020}-{:020}-{}-{}.parquet",
+            Self::folder(self.table, self.group, self.received),
             self.first.0,
             self.last.0,
             self.term,

@@ -1,6 +1,8 @@
 //! Encoding of rows into one object.
 
-use arrow_array::RecordBatch;
+use std::sync::Arc;
+
+use arrow_array::{Array as _, ArrayRef, RecordBatch, StringArray, cast::AsArray as _};
 use bytes::Bytes;
 use jiff::civil::Date;
 use parquet::{
@@ -133,7 +135,13 @@ impl ObjectWriter {
             self.record_key(key)?;
         }
         self.rows += batch.num_rows() as u64;
-        self.parquet.write(batch).map_err(ArchiveError::encode)
+        let columns = batch
+            .columns()
+            .iter()
+            .map(|column| with_allocated_texts(column).unwrap_or_else(|| Arc::clone(column)));
+        let batch = RecordBatch::try_new(batch.schema(), columns.collect())
+            .map_err(ArchiveError::encode)?;
+        self.parquet.write(&batch).map_err(ArchiveError::encode)
     }
 
     fn record_key(&mut self, key: SortKey) -> Result<(), ArchiveError> {
@@ -201,6 +209,24 @@ impl ObjectWriter {
             bytes: bytes.into(),
         }))
     }
+}
+
+/// Returns a copy of a column whose texts are all empty, with an allocated buffer. Returns `None` for other columns.
+///
+/// An empty buffer has a dangling address, for which glibc's `memcmp` is very slow on CPUs with AVX-512. The encoder compares each
+/// text three times.
+fn with_allocated_texts(column: &ArrayRef) -> Option<ArrayRef> {
+    let dictionary = column.as_any_dictionary_opt()?;
+    let texts = dictionary
+        .values()
+        .as_string_opt::<i32>()
+        .filter(|it| it.values().is_empty())?;
+    let texts = StringArray::new(
+        texts.offsets().clone(),
+        vec![0_u8].into(),
+        texts.nulls().cloned(),
+    );
+    Some(dictionary.with_values(Arc::new(texts)))
 }
 
 fn properties(table: TableKind) -> Result<WriterProperties, ArchiveError> {

@@ -1,7 +1,10 @@
 //! Orphans, which are objects that no manifest references. They result from archive entries that were rejected, from
 //! replaced objects, and from uploads whose leader failed.
 
-use std::{collections::BTreeMap, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use bytes::Bytes;
 use futures::TryStreamExt;
@@ -40,15 +43,34 @@ impl OrphanPlan {
         manifest: &BTreeMap<Bytes, ArchiveObject>,
         decided_term: u64,
     ) -> Result<Self, ArchiveError> {
-        let mut plan = Self::default();
         let tables = TableKind::ALL.map(|table| format!("v1/table={table}/group={group}"));
-        for folder in tables.into_iter().chain([SealedPath::folder(group)]) {
-            let mut listed = std::pin::pin!(archive.list(&folder));
+        let folders = tables
+            .into_iter()
+            .chain([SealedPath::folder(group)])
+            .collect();
+        Self::find_in(&folders, archive, group, manifest, decided_term).await
+    }
+
+    /// Like [`Self::find`], but lists only some folders.
+    ///
+    /// # Errors
+    /// Fails if the store cannot be listed.
+    #[boxed]
+    pub async fn find_in(
+        folders: &BTreeSet<String>,
+        archive: &Archive,
+        group: GroupId,
+        manifest: &BTreeMap<Bytes, ArchiveObject>,
+        decided_term: u64,
+    ) -> Result<Self, ArchiveError> {
+        let mut plan = Self::default();
+        for folder in folders {
+            let mut listed = std::pin::pin!(archive.list(folder));
             while let Some(object) = listed.try_next().await? {
                 let origin = group_and_term(object.path.as_bytes());
-                let Some((_, term)) =
-                    origin.filter(|_| !manifest.contains_key(object.path.as_bytes()))
-                else {
+                let Some((_, term)) = origin.filter(|(owner, _)| {
+                    *owner == group && !manifest.contains_key(object.path.as_bytes())
+                }) else {
                     continue;
                 };
                 if term <= decided_term {

@@ -6,7 +6,7 @@ use arrow_array::{
 use arrow_select::filter::filter_record_batch;
 use bytes::Bytes;
 use ringtail_proto::{
-    EventFlags, Generation, LogIndex, SiteId, UnixMillis, VisitorId, stored::ArchiveObject,
+    EventFlags, Generation, GroupId, LogIndex, SiteId, UnixMillis, VisitorId, stored::ArchiveObject,
 };
 
 use crate::{
@@ -77,8 +77,22 @@ pub fn rewrite(
     bytes: Bytes,
     keep: &dyn Fn(&RowView<'_>) -> bool,
 ) -> Result<RewriteOutcome, ArchiveError> {
+    rewrite_for(None, object, bytes, keep)
+}
+
+/// Like [`rewrite`], and moves the object to the folder of a group.
+///
+/// # Errors
+/// Fails if the object is damaged.
+pub fn rewrite_for(
+    group: Option<GroupId>,
+    object: &ArchiveObject,
+    bytes: Bytes,
+    keep: &dyn Fn(&RowView<'_>) -> bool,
+) -> Result<RewriteOutcome, ArchiveError> {
     let (path, reader) = open(object, bytes)?;
-    let mut writer = ObjectWriter::new(reader.layout(), path.group, path.received)?;
+    let group = group.unwrap_or(path.group);
+    let mut writer = ObjectWriter::new(reader.layout(), group, path.received)?;
     let (mut before, mut after) = (0, 0);
     for batch in reader.all(BATCH_ROWS_MAX)? {
         let batch = batch?;
@@ -94,7 +108,7 @@ pub fn rewrite(
         }
     }
     let removed = before - after;
-    if removed == 0 {
+    if removed == 0 && group == path.group {
         return Ok(RewriteOutcome::Unchanged);
     }
     Ok(match writer.finish()? {

@@ -3,10 +3,11 @@
 //!
 //! The index is a blocked Bloom filter between the last row group and the footer, where Parquet readers ignore it.
 //! Parquet's own filters cannot be used, because erasures know only hashes of identifiers. Each block has a checksum,
-//! so damage never hides a person.
+//! so damage never hides a person. Imports are found by the statistics in the footer instead.
 
 use arrow_array::{RecordBatch, types::Int64Type};
 use hashbrown::HashSet;
+use parquet::file::metadata::ParquetMetaData;
 use ringtail_proto::{Generation, SiteId, UnixMillis, stored::ArchiveObject, subject_hash};
 use ringtail_runtime::boxed;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -27,7 +28,11 @@ const BITS_PER_KEY: u64 = 10;
 
 /// A key in an object's index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct IndexKey(u64);
+pub struct IndexKey {
+    hash: u64,
+    /// Whether the hash is that of an import's source, which the filter does not hold.
+    is_import: bool,
+}
 
 impl IndexKey {
     /// The events of a visitor, including those that have the id as the previous day's. See [`subject_hash::visitor`].
@@ -40,6 +45,15 @@ impl IndexKey {
     #[must_use]
     pub fn user(site: SiteId, hash: [u8; 16]) -> Self {
         Self::new(site, b'u', u128::from_le_bytes(hash))
+    }
+
+    /// The events of an import. See [`subject_hash::import`].
+    #[must_use]
+    pub const fn import(hash: u64) -> Self {
+        Self {
+            hash,
+            is_import: true,
+        }
     }
 
     /// The visits of the hours that start on the same UTC day as `hour`.
@@ -57,13 +71,16 @@ impl IndexKey {
     fn new(site: SiteId, kind: u8, value: u128) -> Self {
         let mut bytes = [kind; 17];
         bytes[1..].copy_from_slice(&value.to_le_bytes());
-        Self(xxh3_64_with_seed(&bytes, site.0))
+        Self {
+            hash: xxh3_64_with_seed(&bytes, site.0),
+            is_import: false,
+        }
     }
 
     /// Returns the key's bits within its block, each as a byte position and a mask.
     fn bits(self) -> impl Iterator<Item = (usize, u8)> {
         (0..BITS_PER_KEY).map(move |seed| {
-            let bit = xxh3_64_with_seed(&self.0.to_le_bytes(), seed) % (8 * FILTER_BYTES as u64);
+            let bit = xxh3_64_with_seed(&self.hash.to_le_bytes(), seed) % (8 * FILTER_BYTES as u64);
             (bit as usize / 8, 1 << (bit % 8))
         })
     }
@@ -117,7 +134,7 @@ impl IndexWriter {
         let blocks = self.keys.len().div_ceil(KEYS_PER_BLOCK) as u64;
         let mut filters = vec![[0; FILTER_BYTES]; blocks as usize];
         for key in self.keys {
-            let filter = filters.get_mut((key.0 % blocks) as usize)?;
+            let filter = filters.get_mut((key.hash % blocks) as usize)?;
             for (byte, mask) in key.bits() {
                 *filter.get_mut(byte)? |= mask;
             }
@@ -154,6 +171,14 @@ impl Archive {
             return Ok(true);
         };
         let footer = self.footer(table, object).await?;
+        let (imports, keys): (Vec<IndexKey>, Vec<IndexKey>) =
+            keys.iter().partition(|key| key.is_import);
+        if !imports.is_empty() && may_have_import(footer.metadata(), &imports) {
+            return Ok(true);
+        }
+        if keys.is_empty() {
+            return Ok(false);
+        }
         let entries = footer.metadata().file_metadata().key_value_metadata();
         let entry =
             entries.and_then(|entries| entries.iter().find(|entry| entry.key == LOCATION_KEY));
@@ -162,12 +187,37 @@ impl Archive {
         let Some((offset, blocks)) = location else {
             return Ok(true);
         };
-        let starts = keys.iter().map(|key| offset + key.0 % blocks * BLOCK_BYTES);
+        let starts = keys
+            .iter()
+            .map(|key| offset + key.hash % blocks * BLOCK_BYTES);
         let ranges: Vec<_> = starts.map(|start| start..start + BLOCK_BYTES).collect();
         let found = self.read_ranges(object, &ranges).await?;
         let mut probes = keys.iter().zip(&found);
         Ok(found.len() != keys.len() || probes.any(|(key, block)| may_have(block, *key, blocks)))
     }
+}
+
+/// Returns false if each row group has no imported events, or only those of one other import.
+fn may_have_import(metadata: &ParquetMetaData, imports: &[IndexKey]) -> bool {
+    let columns = metadata
+        .row_groups()
+        .iter()
+        .flat_map(|group| group.columns());
+    columns
+        .filter(|column| column.column_descr().name() == "import_source")
+        .any(|column| {
+            column
+                .statistics()
+                .is_none_or(|statistics| match statistics.min_bytes_opt() {
+                    Some(source)
+                        if statistics.min_is_exact()
+                            && statistics.max_bytes_opt() == Some(source) =>
+                    {
+                        imports.contains(&IndexKey::import(subject_hash::import(source)))
+                    }
+                    _ => statistics.null_count_opt() != Some(column.num_values().cast_unsigned()),
+                })
+        })
 }
 
 /// Returns the offset and number of blocks of an index, if it lies within the object.
@@ -184,7 +234,7 @@ fn may_have(block: &[u8], key: IndexKey, blocks: u64) -> bool {
         return true;
     };
     let is_set = |(byte, mask): (usize, u8)| filter.get(byte).is_none_or(|byte| byte & mask != 0);
-    stored != checksum(filter, key.0 % blocks, blocks) || key.bits().all(is_set)
+    stored != checksum(filter, key.hash % blocks, blocks) || key.bits().all(is_set)
 }
 
 /// The checksum also covers the block's position, so that a damaged location is detected too.

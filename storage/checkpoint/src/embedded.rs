@@ -161,6 +161,13 @@ impl EmbeddedStore {
         Ok(Self { shared, cut_tail })
     }
 
+    /// Estimates the number of partitions in a store without opening it. Returns 0 if there is no store.
+    #[must_use]
+    pub fn estimate_partitions(path: &Path) -> u32 {
+        // The engine, the journal's chain and the metadata each have a keyspace too.
+        directory::keyspace_count(path).saturating_sub(3) as u32
+    }
+
     /// Returns the unreadable end of the journal that opening has cut off.
     pub const fn take_cut_tail(&mut self) -> Option<JournalTail> {
         self.cut_tail.take()

@@ -145,6 +145,11 @@ pub trait GroupStore: Send + Sync {
     /// # Errors
     /// Returns [`StoreError::Full`] or [`StoreError::Poisoned`].
     fn check_free_space(&self) -> Result<(), StoreError>;
+
+    /// Returns the size of the group's files, or 0 if it is unknown. This does not block.
+    fn disk_bytes(&self) -> u64 {
+        0
+    }
 }
 
 /// A point-in-time view of one group's rows.

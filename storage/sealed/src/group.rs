@@ -153,6 +153,10 @@ impl GroupStore for SealedGroup {
         Ok(())
     }
 
+    fn disk_bytes(&self) -> u64 {
+        self.rows.disk_bytes()
+    }
+
     fn check_free_space(&self) -> Result<(), StoreError> {
         self.rows.check_free_space()
     }

@@ -97,6 +97,10 @@ impl Arguments {
         }
     }
 
+    fn is_single_node(&self) -> bool {
+        self.nodes == 1 && self.fault.first() != Some(&FaultKind::Growth)
+    }
+
     fn faults(&self) -> Vec<FaultKind> {
         match &self.fault[..] {
             [] => FaultKind::ALL.to_vec(),
@@ -113,7 +117,7 @@ fn fault(name: &str) -> Result<FaultKind, String> {
 
 fn main() -> anyhow::Result<ExitCode> {
     let arguments = Arguments::parse();
-    let sandbox_kind = if arguments.nodes == 1 {
+    let sandbox_kind = if arguments.is_single_node() {
         Sandbox::Loopback
     } else {
         sandbox::enter(!arguments.loopback)?
@@ -125,9 +129,10 @@ fn main() -> anyhow::Result<ExitCode> {
         let mut interrupt = signal(SignalKind::interrupt())?;
         let mut terminate = signal(SignalKind::terminate())?;
         let run = async {
-            match arguments.nodes {
-                1 => run_single_node(&arguments).await,
-                _ => run_rounds(&arguments, sandbox_kind).await,
+            if arguments.is_single_node() {
+                run_single_node(&arguments).await
+            } else {
+                run_rounds(&arguments, sandbox_kind).await
             }
         };
         // Dropping the future stops all processes that it started.

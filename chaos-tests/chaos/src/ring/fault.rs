@@ -15,6 +15,7 @@ mod membership;
 mod partition;
 mod several_nodes;
 mod slow_copy;
+mod split;
 
 use std::time::Duration;
 
@@ -126,11 +127,18 @@ pub enum FaultKind {
     TwoOfFiveLost,
     /// One account with 1,000 sites in several teams uses every shared resource of a node.
     GreedyTenant,
+    /// Two partitions split.
+    Split,
+    /// Two partitions split, and a node is killed during each split.
+    SplitAndKill,
+    /// The ring grows to six nodes and 16 partitions, and a node is killed during each split. It stays that large, so this fault runs
+    /// only on request.
+    Growth,
 }
 
 impl FaultKind {
-    /// All kinds of fault.
-    pub const ALL: [Self; 35] = [
+    /// The kinds of fault that run by default.
+    pub const ALL: [Self; 37] = [
         Self::NoFault,
         Self::KillLeader,
         Self::KillLeaderLate,
@@ -166,6 +174,8 @@ impl FaultKind {
         Self::LostZone,
         Self::TwoOfFiveLost,
         Self::GreedyTenant,
+        Self::Split,
+        Self::SplitAndKill,
     ];
 
     /// Returns the name used on the command line and in the report.
@@ -207,13 +217,19 @@ impl FaultKind {
             Self::LostZone => "lost-zone",
             Self::TwoOfFiveLost => "two-of-five-lost",
             Self::GreedyTenant => "greedy-tenant",
+            Self::Split => "split",
+            Self::SplitAndKill => "split-and-kill",
+            Self::Growth => "growth",
         }
     }
 
     /// Returns the kind with this name.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.name() == name)
+        Self::ALL
+            .into_iter()
+            .chain([Self::Growth])
+            .find(|kind| kind.name() == name)
     }
 
     /// Returns why the fault cannot be injected in this sandbox, or `None` if it can.
@@ -317,6 +333,10 @@ impl FaultKind {
             }
             Self::LostZone => Box::new(several_nodes::LostZone::default()),
             Self::TwoOfFiveLost => Box::new(several_nodes::TwoOfFiveLost::new(victim)),
+            Self::Split | Self::SplitAndKill | Self::Growth => Box::new(split::Splits {
+                victim: (self != Self::Split).then_some(victim),
+                adds_nodes: self == Self::Growth,
+            }),
             Self::GreedyTenant => Box::new(greedy_tenant::GreedyTenant::new(victim, slowdown_max)),
             Self::LostMajority => Box::new(lost_majority::LostMajority::new(victim)),
             Self::OldCopy => Box::new(membership::OldCopy::new(victim, coin_flip)),

@@ -140,7 +140,7 @@ async fn run_on_ring(
     let watcher = tokio::spawn(watching);
     driver.wait_for_acknowledgements(1).await?;
     wait_until_live(&probes, options.live_after_max).await;
-    inject_faults(options, ring, &probes, report).await?;
+    inject_faults(options, ring, &driver, &probes, report).await?;
     ring.start_all().await?;
     driver.wait_for_acknowledgements(1).await?;
     let ledger = driver.finish().await?;
@@ -154,6 +154,7 @@ async fn run_on_ring(
     let reads = watcher.await?;
     report.violations.extend(reads.violations);
     report.reads += reads.responses;
+    let partitions = ring.partition_count().await?;
     let check = FinalCheck {
         ring,
         reader: &reader,
@@ -161,7 +162,7 @@ async fn run_on_ring(
         ledger: &ledger,
         probes: &probes,
         history,
-        partitions: options.ring.partitions,
+        partitions,
     };
     report.violations.extend(check.run().await?);
     for slot in ring.slots() {
@@ -178,6 +179,7 @@ async fn run_on_ring(
 async fn inject_faults(
     options: &ChaosRoundOptions,
     ring: &mut TestRing,
+    driver: &WorkloadDriver,
     probes: &LivenessProbes,
     report: &mut ChaosReport,
 ) -> anyhow::Result<()> {
@@ -196,7 +198,10 @@ async fn inject_faults(
             {
                 return Ok(());
             }
+            // That fault compares report times, so the other load must be steady. Late events cost more as their sites grow.
+            driver.set_paused(kind == FaultKind::GreedyTenant);
             run_fault(kind, &mut random, options, ring, probes, report).await?;
+            driver.set_paused(false);
         }
         if options.duration.is_none() {
             return Ok(());

@@ -81,6 +81,13 @@ fn a_ring_loses_nothing_through_cuts_and_restarts() {
 }
 
 #[test]
+#[ignore = "slow: runs a ring under faults for a minute or more"]
+fn partitions_split_while_nodes_are_killed() {
+    let faults = ["split", "split-and-kill"];
+    assert_injected(&run_chaos(&[], &faults), &faults);
+}
+
+#[test]
 #[ignore = "slow: runs a ring under heavy load"]
 fn a_greedy_account_costs_another_team_no_request() {
     let faults = ["greedy-tenant"];

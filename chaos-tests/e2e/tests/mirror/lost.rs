@@ -65,9 +65,8 @@ fn wait_until_metadata_is_mirrored(fixture: &MirrorFixture, node: &TestNode, key
     });
 }
 
-/// Pins the mirrored row of the site's group: Cassandra treats all later writes to it as older.
-fn pin_group_row(fixture: &MirrorFixture, keyspace: &str, site: SiteId) {
-    let group = SlotTable::even(PARTITIONS).unwrap().group_of(site);
+/// Pins the mirrored row of a group: Cassandra treats all later writes to it as older.
+fn pin_group_row(fixture: &MirrorFixture, keyspace: &str, group: GroupId) {
     let place = format!(
         "site = 0 AND day = '1970-01-01' AND generation = {group} AND kind = 'group' AND hour = 0 AND number = 0 AND chunk = 0"
     );
@@ -85,7 +84,11 @@ pub(crate) fn after_a_reprocessing(fixture: &mut MirrorFixture) {
     let (node, _) = start_mirrored_node(fixture, KEYSPACE, 3);
     let before = pages(fixture, &node, "site0.test");
     assert_eq!(before.as_array().unwrap().len(), 17);
-    pin_group_row(fixture, KEYSPACE, SiteId(1));
+    pin_group_row(
+        fixture,
+        KEYSPACE,
+        SlotTable::even(PARTITIONS).unwrap().group_of(SiteId(1)),
+    );
     // Cassandra has also lost rows of one site.
     fixture.execute_cql(&format!(
         "DELETE FROM {KEYSPACE}.checkpoints WHERE site = 3 AND day = '1970-01-01'"
@@ -184,4 +187,36 @@ pub(crate) fn during_and_after_an_erasure(fixture: &mut MirrorFixture) {
         Ok(())
     });
     assert!(jane.find(node.data.path()).is_empty());
+}
+
+pub(crate) fn around_a_split(fixture: &mut MirrorFixture) {
+    const SITES: u64 = 4;
+    let parent = SlotTable::even(PARTITIONS).unwrap().group_of(SiteId(1));
+    for (keyspace, outdated) in [
+        ("split", None),
+        ("split_metadata", Some(GroupId(0))),
+        ("split_parent", Some(parent)),
+    ] {
+        let (node, mut load) = start_mirrored_node(fixture, keyspace, SITES);
+        if let Some(group) = outdated {
+            pin_group_row(fixture, keyspace, group);
+        }
+        assert_success(&node.cli(&["partitions", "--isolate", "site0.test"]));
+        load.send(fixture, &node, 100 * SITES);
+        load.wait_until_mirrored(fixture, slice::from_ref(&node), keyspace);
+        let all_pages = |node: &TestNode| {
+            Vec::from_iter((0..SITES).map(|it| pages(fixture, node, &format!("site{it}.test"))))
+        };
+        let expected = all_pages(&node);
+        drop(node.kill());
+        if outdated == Some(parent) {
+            let child = PARTITIONS + 1;
+            fixture.execute_cql(&format!("DELETE FROM {keyspace}.checkpoints WHERE site = 0 AND day = '1970-01-01' AND generation = {child}"));
+        }
+        let restored = restore(fixture, keyspace).unwrap();
+        assert_eq!(restored.sites, SITES, "{keyspace}");
+        let node = TestNode::start_in(restored.data, &[]);
+        assert_success(&node.cli(&["partitions", "6"]));
+        assert_eq!(all_pages(&node), expected, "{keyspace}");
+    }
 }

@@ -59,8 +59,16 @@ const SLOW_TESTS: &[SharedTest<MirrorFixture>] = &[
         restored::from_the_mirror,
     ),
     (
+        "restore_has_the_sealed_history",
+        restored::with_sealed_history,
+    ),
+    (
         "restore_after_reprocessing_has_the_new_numbers_or_warns",
         lost::after_a_reprocessing,
+    ),
+    (
+        "restore_has_all_sites_whichever_part_of_a_split_is_mirrored",
+        lost::around_a_split,
     ),
     (
         "restore_omits_erased_visitors_or_warns",

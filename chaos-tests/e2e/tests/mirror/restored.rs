@@ -8,9 +8,12 @@ use tempfile::TempDir;
 
 use crate::{
     evicted::wait_for_count,
-    fixture::{MirrorFixture, assert_success, start, store_init},
+    fixture::{MirrorFixture, assert_success, borrow_environment, start, store_init},
     load::Load,
-    support::{TestNode, ringtail},
+    support::{
+        TestNode, ringtail,
+        sealed_shop::{assert_reports, sealed_node},
+    },
 };
 
 const KEYSPACE: &str = "restored";
@@ -57,6 +60,26 @@ pub(crate) fn from_the_mirror(fixture: &mut MirrorFixture) {
     load.sent = 0;
     load.send(fixture, &node, 5_000);
     wait_for_count(fixture, &node, 1_000);
+}
+
+pub(crate) fn with_sealed_history(fixture: &mut MirrorFixture) {
+    const KEYSPACE: &str = "restored_sealed";
+    let mut environment = fixture.environment(KEYSPACE);
+    environment.push(("RINGTAIL_ARCHIVE_SEAL_SECONDS_MAX", "1".to_owned()));
+    let (node, _, reports) = fixture
+        .runtime
+        .block_on(sealed_node(&borrow_environment(&environment)));
+    // The keyspace is created only now, so that the mirror must read the sealed files.
+    assert_success(&store_init(&node, &environment));
+    let mut load = Load::new(fixture, &node, 0);
+    load.sites = 1;
+    load.wait_until_mirrored(fixture, std::slice::from_ref(&node), KEYSPACE);
+    let data = restore_until(fixture, KEYSPACE, |restored| restored.sites == 1);
+    drop(node);
+    let node = TestNode::start_in(data, &[]);
+    fixture
+        .runtime
+        .block_on(assert_reports(&node, &node.token(), &reports));
 }
 
 /// The data directory of a restored ring's first node.

@@ -7,7 +7,7 @@ use std::{fs, os::unix::fs::PermissionsExt as _, time::Duration};
 
 use anyhow::ensure;
 use reqwest::Method;
-use ringtail_harness::process::ServerProcess;
+use ringtail_harness::process::{ServerProcess, reserve_address};
 use ringtail_testkit::assert_wording;
 use rustls::pki_types::{CertificateDer, pem::PemObject as _};
 use serde_json::{Value, json};
@@ -166,7 +166,7 @@ async fn a_ring_shares_one_order_and_a_node_serves_https_without_a_quorum() {
     })
     .await;
 
-    let (address, peer) = (address_of(&three), three.peer.clone());
+    let (address, peer) = (reserve_address().unwrap(), three.peer.clone());
     drop((one, two));
     let data = three.kill();
     let mut command = serve(data.path(), &["--http", &address, "--peer", &peer]);

@@ -1,8 +1,7 @@
 //! Tests of the routes and addresses that an orchestrator uses.
 
-use std::net::TcpListener;
-
 use reqwest::{Method, StatusCode};
+use ringtail_harness::process::reserve_address;
 use ringtail_testkit::assert_wording;
 use serde_json::json;
 
@@ -39,9 +38,7 @@ async fn replacement_has_caught_up_only_as_a_voter_of_all_groups_and_stays_so() 
 
 #[tokio::test]
 async fn single_node_catches_up_and_serves_metrics_only_on_their_own_address() {
-    let free = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = free.local_addr().unwrap().to_string();
-    drop(free);
+    let address = reserve_address().unwrap();
     let environment = [("RINGTAIL_METRICS_ADDRESS", address.as_str())];
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
     wait_until_caught_up(&node).await;

@@ -1,5 +1,7 @@
 //! Tests of recovering a new ring from the surviving nodes of a ring.
 
+mod after_splits;
+
 use std::{
     collections::BTreeSet,
     fs,

@@ -1,6 +1,6 @@
 //! Tests of reprocessing history under new rules on real nodes.
 
-use std::{collections::BTreeMap, fs, process::Output};
+use std::{collections::BTreeMap, fs, process::Output, time::Instant};
 
 use anyhow::{bail, ensure};
 use reqwest::{Method, StatusCode};
@@ -241,11 +241,18 @@ async fn imported_bot_events_are_all_kept_and_discarded_live_drops_are_reported(
     let robot =
         json!({"name": "pageview", "url": format!("https://{SITE}/"), "user_agent": "bingbot/2.0"});
     let events = json!({"site": SITE, "events": vec![robot; 1_000]}).to_string();
-    let path = "/api/v1/events";
+    let (path, started) = ("/api/v1/events", Instant::now());
     let (status, response) = node.send(Method::POST, path, Some(&token), events).await;
     assert!(status.is_success(), "{response}");
-    // Only 600 drops per minute are kept.
-    let not_kept = "400 dropped events arrived too fast to be stored";
+    // A site stores a burst of 600 dropped events, and one more every 100 ms.
+    let refilled = started.elapsed().as_millis().div_ceil(100) as u64;
+    let status = node.admin(Method::GET, "/api/v1/status", json!({})).await;
+    let count = status["collecting"]["drops_not_kept"].as_u64().unwrap();
+    assert!(
+        count <= 400 && count + refilled >= 400,
+        "{count} drops were not kept"
+    );
+    let not_kept = &format!("{count} dropped events arrived too fast to be stored");
     let printed = cli(&node, &diff);
     assert!(printed.contains(not_kept), "{printed}");
     let printed = cli(&node, &["status"]);

@@ -1,7 +1,5 @@
 //! Sealed history on real nodes.
 
-mod shop;
-
 use std::{fs, time::Duration};
 
 use anyhow::ensure;
@@ -10,25 +8,26 @@ use ringtail_testkit::{
     s3::{BUCKET, S3Server},
     wire::{FaultProxy, LinkBehavior},
 };
-use serde_json::{Value, json};
+use serde_json::json;
 use tempfile::tempdir;
 
-use self::shop::{EVENTS, PRIVATE_PAGE, Shop, history, sealed_files, view};
 use crate::{
     archive::{bucket_at, bucket_environment},
     backup::{restore, url},
+    ring_damage::node_with_site,
     support::{
         TestNode,
         data_search::DataSearch,
-        ring::{
-            SITE, is_converged, restart_all, ring_of_three_with, send, wait_for_latest_features,
-            wait_for_ring,
+        ring::{SITE, is_converged, restart_all, ring_of_three_with, send, wait_for_ring},
+        sealed_shop::{
+            EVENTS, PRIVATE_PAGE, Shop, assert_reports, history, import_history, sealed_files,
+            sealed_node, view,
         },
         wait_for,
     },
 };
 
-const fn sealing_after(days: &str) -> [(&str, &str); 4] {
+pub(crate) const fn sealing_after(days: &str) -> [(&str, &str); 4] {
     [
         ("RINGTAIL_ARCHIVE", "own"),
         ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
@@ -37,40 +36,11 @@ const fn sealing_after(days: &str) -> [(&str, &str); 4] {
     ]
 }
 
-/// Imports the history into a node's site, and returns its reports.
-async fn fill(shop: Shop<'_>) -> Vec<Value> {
-    wait_for_latest_features(shop.node).await;
-    assert_eq!(shop.import(&history()), EVENTS);
-    // A live event ends the last imported hours.
-    send(shop.node, shop.token, 0).await;
-    shop.reports_with(EVENTS).await
-}
-
-/// Starts a node whose history is sealed, and returns it with its token and its reports.
-async fn sealed_node(environment: &[(&str, &str)]) -> (TestNode, String, Vec<Value>) {
-    let node = TestNode::start_with(tempdir().unwrap(), &[], environment);
-    node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
-        .await;
-    let token = node.token();
-    let shop = Shop {
-        node: &node,
-        token: &token,
-    };
-    let reports = fill(shop).await;
-    shop.wait_until_sealed().await;
-    (node, token, reports)
-}
-
-async fn assert_reports(node: &TestNode, token: &str, expected: &[Value]) {
-    let events = expected[0][0]["metrics"][0].as_u64().unwrap();
-    assert!(Shop { node, token }.reports_with(events).await == expected);
-}
-
 #[tokio::test]
 async fn a_ring_seals_its_existing_history_and_erases_from_it() {
     let (nodes, token) = ring_of_three_with(&sealing_after("0")).await;
     let token = &token;
-    let unsealed = fill(Shop {
+    let unsealed = import_history(Shop {
         node: &nodes[0],
         token,
     })
@@ -150,26 +120,35 @@ async fn a_backup_has_the_sealed_files_and_a_higher_age_unseals_them() {
 #[tokio::test]
 async fn new_replicas_get_the_files_and_repair_a_damaged_one() {
     let environment = sealing_after("35");
-    let (first, token, reports) = sealed_node(&environment).await;
+    // Files that are sealed during the import become outdated, and a new leader would replace them.
+    let (first, token) = node_with_site(&sealing_after("0")).await;
+    let reports = import_history(Shop {
+        node: &first,
+        token: &token,
+    })
+    .await;
+    let first = TestNode::start_with(first.terminate().await, &[], &environment);
+    let shop = Shop {
+        node: &first,
+        token: &token,
+    };
+    shop.wait_until_sealed().await;
     let others = [0, 1].map(|_| first.start_joining_with(&environment));
     wait_for_ring(&first, &token, "converged", |ring| is_converged(ring, 3)).await;
-    let files = sealed_files(&first.path("archive"));
-    let copies = files.iter().map(|it| {
-        others[0]
-            .data
-            .path()
-            .join(it.strip_prefix(first.data.path()).unwrap())
-    });
+
     let has_copies = async || {
-        for (file, copy) in files.iter().zip(copies.clone()) {
+        let mut copies = Vec::new();
+        for path in shop.listed_files().await?.keys() {
+            let [file, copy] = [&first, &others[0]].map(|node| node.path("archive").join(path));
             ensure!(fs::read(file)? == fs::read(&copy)?, "{copy:?} differs");
+            copies.push(copy);
         }
-        Ok(())
+        ensure!(copies.len() >= 2, "{copies:?}");
+        Ok(copies)
     };
-    wait_for(&has_copies).await;
-    copies
-        .clone()
-        .for_each(|copy| fs::write(copy, "damaged").unwrap());
+    for copy in wait_for(&has_copies).await {
+        fs::write(copy, "damaged").unwrap();
+    }
     for node in &others {
         assert_reports(node, &token, &reports).await;
     }
@@ -191,7 +170,7 @@ async fn rows_of_lost_files_are_rebuilt_from_the_events() {
     assert_sealed_data_is_unavailable(shop).await;
     wait_for(async || {
         node.cli(&["archive", "repair", "--accept-loss"]);
-        ensure!(shop.listed_sizes().await?.is_empty());
+        ensure!(shop.listed_files().await?.is_empty());
         Ok(())
     })
     .await;
@@ -279,11 +258,11 @@ async fn retention_replaces_the_sealed_files_and_keeps_the_totals() {
         node: &node,
         token: &node.token(),
     };
-    fill(shop).await;
-    let first_files = wait_for(async || {
-        let sizes = shop.listed_sizes().await?;
-        ensure!(sizes.len() >= 2);
-        Ok(sizes)
+    import_history(shop).await;
+    let first_sizes = wait_for(async || {
+        let files = shop.listed_files().await?;
+        ensure!(files.len() >= 2);
+        Ok(Vec::from_iter(files.into_values()))
     })
     .await;
     node.admin(
@@ -294,10 +273,10 @@ async fn retention_replaces_the_sealed_files_and_keeps_the_totals() {
     .await;
     wait_for(async || {
         node.advance(Duration::from_hours(24)).await;
-        let sizes = shop.listed_sizes().await?;
+        let files = shop.listed_files().await?;
         ensure!(
-            !sizes.iter().any(|it| first_files.contains(it)),
-            "{sizes:?}"
+            !files.values().any(|it| first_sizes.contains(it)),
+            "{files:?}"
         );
         Ok(())
     })

@@ -1,9 +1,10 @@
 //! Tests of rejected startups, and of a node's responses before it is ready.
 
-use std::{fs, net::TcpListener, process::Child};
+use std::{fs, process::Child};
 
 use anyhow::ensure;
 use reqwest::{Method, StatusCode};
+use ringtail_harness::process::reserve_address;
 use ringtail_testkit::assert_wording;
 use serde_json::json;
 
@@ -133,7 +134,7 @@ async fn missing_key_gives_a_hint_and_config_shows_the_source_of_settings() {
     for expected in [
         "# From RINGTAIL_ZONE.\nzone = \"rack-1\"\n",
         "# From --http.\nhttp_address = \"127.0.0.1:9\"\n",
-        "\n#partitions = 16\n",
+        "\n#partitions = 4\n",
     ] {
         assert!(text.contains(expected), "{expected}: {text}");
     }
@@ -190,9 +191,7 @@ async fn node_that_is_not_ready_serves_liveness_and_metrics() {
     // The node belongs to a ring that it has not synced with yet and that no longer exists.
     let data = kill_when_file_exists(tempfile::tempdir().unwrap(), &join, "node.id");
     drop(first);
-    let free = TcpListener::bind("127.0.0.1:0").unwrap();
-    let http = free.local_addr().unwrap().to_string();
-    drop(free);
+    let http = reserve_address().unwrap();
     let _starting = StartingNode(serve(data.path(), &["--http", &http]).spawn().unwrap());
     let is_ok = |status, _: &str| status == StatusCode::OK;
     wait_for_response(&format!("http://{http}/health/live"), is_ok).await;

@@ -134,7 +134,12 @@ async fn start_without_metadata_or_an_archive_copies_the_intact_sites() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn running_single_node_rebuilds_a_damaged_site_and_keeps_the_others() {
-    let environment = [WITHOUT_SCRUB, &[("RINGTAIL_PARTITIONS", "1")]].concat();
+    // The search for rows to seal could find the damage, and have it repaired before the verification.
+    let settings = [
+        ("RINGTAIL_PARTITIONS", "1"),
+        ("RINGTAIL_HISTORY_SEAL_DAYS", "0"),
+    ];
+    let environment = [WITHOUT_SCRUB, &settings].concat();
     let (node, token) = node_with_site(&environment).await;
     cli(&node, &["site", "add", "other.test"]);
     send_to(&node, &token, "other.test", 1).await;

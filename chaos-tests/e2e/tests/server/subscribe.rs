@@ -35,7 +35,7 @@ const LOCAL_ARCHIVE: &[(&str, &str)] = &[
 /// A site in a different group than [`SITE`].
 const OTHER: &str = "other.test";
 
-async fn subscribe(
+pub(crate) async fn subscribe(
     node: &TestNode,
     token: &str,
     request: SubscribeRequest,
@@ -47,7 +47,7 @@ async fn subscribe(
     Ok(client.subscribe(request).await?.into_inner())
 }
 
-fn site_request(from: Option<From>) -> SubscribeRequest {
+pub(crate) fn site_request(from: Option<From>) -> SubscribeRequest {
     SubscribeRequest {
         site: SITE.to_owned(),
         from,
@@ -91,7 +91,7 @@ fn summarize(events: &mut [SubscribedEvent]) -> Vec<(&str, u64, &str)> {
         .collect()
 }
 
-fn numbers(events: &[SubscribedEvent]) -> Vec<u64> {
+pub(crate) fn numbers(events: &[SubscribedEvent]) -> Vec<u64> {
     events.iter().map(number).collect()
 }
 

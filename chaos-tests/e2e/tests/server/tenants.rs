@@ -2,6 +2,7 @@
 
 mod keys;
 mod names;
+mod pacing;
 mod quotas;
 mod shares;
 

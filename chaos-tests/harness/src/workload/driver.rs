@@ -49,6 +49,7 @@ pub struct WorkloadDriverOptions {
 pub struct WorkloadDriver {
     ledger: Arc<Mutex<EventLedger>>,
     stop: watch::Sender<bool>,
+    pause: watch::Sender<bool>,
     progress: watch::Receiver<u64>,
     task: JoinHandle<anyhow::Result<()>>,
 }
@@ -121,13 +122,20 @@ impl WorkloadDriver {
             keys: Arc::new(options.keys.clone()),
             progress: Arc::new(progress),
         };
-        let task = tokio::spawn(send_all(options, client, context, stopped));
+        let (pause, paused) = watch::channel(false);
+        let task = tokio::spawn(send_all(options, client, context, stopped, paused));
         Ok(Self {
             ledger,
             stop,
+            pause,
             progress: progress_seen,
             task,
         })
+    }
+
+    /// Pauses or resumes the start of new batches.
+    pub fn set_paused(&self, is_paused: bool) {
+        self.pause.send_replace(is_paused);
     }
 
     /// Returns the clients' ledger.
@@ -167,6 +175,7 @@ async fn send_all(
     client: TestClient,
     context: DriverContext,
     mut stopped: watch::Receiver<bool>,
+    paused: watch::Receiver<bool>,
 ) -> anyhow::Result<()> {
     let slots = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
     let (to_stream, stream_batches) = mpsc::channel(IN_FLIGHT_MAX);
@@ -176,8 +185,14 @@ async fn send_all(
     // Open loop: a slow node does not reduce the request rate.
     ticks.set_missed_tick_behavior(MissedTickBehavior::Burst);
     for batch in WorkloadGenerator::new(options.plan) {
+        let due = async {
+            ticks.tick().await;
+            while *paused.borrow() {
+                ticks.tick().await;
+            }
+        };
         tokio::select! {
-            _ = ticks.tick() => {}
+            () = due => {}
             _ = stopped.wait_for(|stop| *stop) => break,
         }
         if batch.domain == options.grpc_domain {

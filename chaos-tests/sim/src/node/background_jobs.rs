@@ -67,7 +67,7 @@ pub(super) fn start(
             peers.clone(),
             Arc::clone(raft),
         )),
-        tokio::spawn(Arc::clone(replicas).run(router.clone())),
+        tokio::task::spawn_local(Arc::clone(replicas).run(router.clone())),
         tokio::spawn(group_reconciler.run()),
         tokio::spawn(reconciler.run()),
         tokio::spawn(settings::push(

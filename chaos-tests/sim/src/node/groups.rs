@@ -36,6 +36,7 @@ pub(super) async fn open_partitions(
         } else {
             32 << 20
         },
+        is_archive_enabled: *ring.is_archiving.borrow(),
         ..PartitionOptions::default()
     };
     let deps = ringtail_partition::PartitionDeps {
@@ -46,7 +47,7 @@ pub(super) async fn open_partitions(
         node_log_bytes: Arc::default(),
     };
     let directory = metadata.view();
-    let hosted = directory.hosted_by(node);
+    let hosted = directory.ready_to_open(node);
     let slots = (*directory.slots()).clone();
     let machine = ring.bug.fault().site_machine(
         ringtail_aggregator::Aggregator::joining_days(|_| true),

@@ -9,8 +9,10 @@ use std::{
 };
 
 use anyhow::{Context as _, bail};
-use ringtail_metadata::{Actor, MetadataCommand, NodeState, reconcile::drain_progress};
-use ringtail_proto::{NodeId, SiteId};
+use ringtail_metadata::{
+    Actor, GrowthChange, MetadataCommand, NodeState, reconcile::drain_progress,
+};
+use ringtail_proto::{NodeId, SiteId, Slot};
 use tokio::{
     sync::watch,
     time::{Instant, sleep, timeout},
@@ -19,6 +21,7 @@ use tokio::{
 use super::SimOptions;
 use crate::{
     checks::SimChecks,
+    node::SPLIT_GROUPS,
     plan::{FaultPlan, NODES, SimFault},
     raft_checks::LogChecker,
     ring::SimRing,
@@ -71,11 +74,15 @@ impl SimScenario {
         self.wait_until_converged().await?;
         self.ring.record("the ring has converged");
         let log_checker = tokio::task::spawn_local(LogChecker::new(Arc::clone(&self.ring)).run());
+        let slots = Vec::from_iter(sites.values().map(|site| site.slot()));
         let visitors = SimClients::new(Arc::clone(&self.ring), self.options.seed, sites);
         self.stage.send_replace(SimStage::Faults);
         let reader = spawn_reader(&visitors, READ_PAUSE);
         let working = visitors.run(self.plan.end, self.options.pause);
-        let worked = timeout(self.plan.end + RESPONSE_TIMEOUT, working).await;
+        let (worked, ()) = tokio::join!(
+            timeout(self.plan.end + RESPONSE_TIMEOUT, working),
+            self.request_splits(&slots)
+        );
         if worked.is_err() {
             self.ring.report_violation(format!(
                 "a client has no response {RESPONSE_TIMEOUT:?} after the last fault"
@@ -88,6 +95,31 @@ impl SimScenario {
         log_checker.abort();
         self.acknowledged.set(visitors.acknowledged());
         Ok(())
+    }
+
+    /// Spreads requests for splits over the run. Isolating the slots of the sites makes sure that each of them moves.
+    async fn request_splits(&self, slots: &[Slot]) {
+        let changes = slots
+            .iter()
+            .copied()
+            .map(GrowthChange::Isolate)
+            .chain([GrowthChange::SetTarget(SPLIT_GROUPS)]);
+        for change in changes.filter(|_| self.plan.has_splits) {
+            sleep(self.plan.end / SPLIT_GROUPS).await;
+            let request = async || {
+                let command = MetadataCommand::ChangeGrowth(change);
+                self.ring
+                    .any_running()?
+                    .metadata
+                    .execute(command, &Actor::new("an operator"), "")
+                    .await
+                    .ok()
+            };
+            while !matches!(timeout(READ_PAUSE, request()).await, Ok(Some(_))) {
+                sleep(POLL_INTERVAL).await;
+            }
+            self.ring.record(change.to_string());
+        }
     }
 
     async fn check(&self, visitors: &Rc<SimClients>) {
@@ -106,6 +138,13 @@ impl SimScenario {
         if let Some(node) = drained {
             self.wait_until_drained(NodeId(node)).await;
             checks.members.remove(&node);
+        }
+        if self.plan.has_sealing {
+            if !checks.wait_until_quiescent().await {
+                return;
+            }
+            checks.check_sealed().await;
+            self.ring.is_archiving.send_replace(false);
         }
         if checks.wait_until_quiescent().await {
             checks.check_replicas().await;

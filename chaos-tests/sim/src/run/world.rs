@@ -19,6 +19,7 @@ use super::{
 };
 use crate::{
     SimBug,
+    bucket::SimBucket,
     clock::EPOCH_MS,
     damage,
     host::SimHost,
@@ -37,7 +38,7 @@ const TCP_CAPACITY: usize = 1 << 14;
 
 /// Runs the simulation to its end.
 pub(crate) fn run(options: &SimOptions, plan: &FaultPlan) -> anyhow::Result<SimOutcome> {
-    let ring = SimRing::new(options.bug);
+    let ring = SimRing::new(options.bug, SimBucket::new()?, plan.has_sealing);
     let scenario = Rc::new(SimScenario {
         ring: Arc::clone(&ring),
         options: options.clone(),

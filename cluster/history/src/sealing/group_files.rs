@@ -12,7 +12,7 @@ use ringtail_proto::{
 use ringtail_runtime::spawn_blocking;
 use ringtail_sealed::{FileRecord, FileState, SealError, SealedGroup, file_number};
 
-use crate::{Archiver, HistoryError, Sealing};
+use crate::{Archiver, HistoryError, Sealing, division::is_inherited};
 
 pub(super) struct GroupFiles<'a> {
     pub(super) sealing: &'a Sealing,
@@ -76,12 +76,9 @@ impl GroupFiles<'_> {
         self.run(move |rows| rows.release(&object, applied)).await
     }
 
-    /// Returns the sealed files of the manifest, the oldest first.
+    /// Returns the sealed files of the manifest, including inherited ones.
     pub(super) fn listed(&self) -> impl Iterator<Item = &ArchiveObject> {
-        let from_folder = self
-            .manifest
-            .objects
-            .range(Bytes::from(SealedPath::folder(self.group))..);
+        let from_folder = self.manifest.objects.range(Bytes::from(SealedPath::ROOT)..);
         from_folder
             .map(|(_, object)| object)
             .take_while(|it| it.table() == ArchiveTable::Sealed)
@@ -104,16 +101,17 @@ impl GroupFiles<'_> {
             .is_some_and(|before| object.last_ms >= before.0)
     }
 
-    /// Returns the selected files of the manifest that are not current on this replica now.
+    /// Returns the selected files of the manifest that are inherited, or not current on this replica now.
     pub(super) async fn outdated(
         &self,
         is_selected: impl Fn(&ArchiveObject) -> bool,
     ) -> Result<Vec<ArchiveObject>, HistoryError> {
         let selected = Vec::from_iter(self.listed().filter(|it| is_selected(it)).cloned());
+        let group = self.group;
         self.run(move |rows| {
             let mut outdated = Vec::new();
             for object in selected {
-                if !rows.is_current(file_number(&object))? {
+                if is_inherited(&object, group) || !rows.is_current(file_number(&object))? {
                     outdated.push(object);
                 }
             }

@@ -1,9 +1,10 @@
 //! The leader's round, and the writing of new files.
 
-use std::{collections::BTreeSet, time::Instant};
+use std::collections::BTreeSet;
 
 use ringtail_proto::{GroupId, SiteId};
 use ringtail_sealed::{FileOrigin, RowSet, SealError};
+use tokio::time::Instant;
 
 use super::{GroupFiles, STEP_TIME_MAX, SealingState};
 use crate::{Archiver, HistoryError, own_thread::spawn_on_own_thread, proposal::ProposedChange};

@@ -32,7 +32,7 @@ pub(super) async fn request_release(
     object: &ArchiveObject,
     index: LogIndex,
 ) -> bool {
-    let Some(channel) = files.sealing.peers.channel(node) else {
+    let Some(channel) = (files.sealing.channels)(node) else {
         return false;
     };
     let request = ReleaseFileRequest {

@@ -1,15 +1,14 @@
 //! The leader's replacement of files that hold erased, expired or otherwise outdated values.
 
-use std::{
-    collections::BTreeSet,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeSet, time::Duration};
 
+use bytes::Bytes;
 use ringtail_proto::{
     GroupId, LogIndex, SiteId,
     stored::{ArchiveObject, CarriedRemoval},
 };
 use ringtail_sealed::{FileState, file_number};
+use tokio::time::Instant;
 
 use super::{GroupFiles, STEP_TIME_MAX, SealingState, may_hold, peers::request_release};
 use crate::{Archiver, HistoryError, proposal::ProposedChange};
@@ -51,10 +50,30 @@ impl Archiver {
                     continue;
                 }
                 state.to_replace.extend(outdated.iter().map(file_number));
-                state.idle_with = None;
+                state.idle_at = None;
             }
             progress.retain(|it| (SiteId(it.site), it.removal) != removal.key());
         }
+        Ok(())
+    }
+
+    /// Keeps the sorted paths whose files may hold rows of another group, and plans the replacement of those files.
+    pub(crate) async fn divide_sealed(
+        &self,
+        group: GroupId,
+        paths: &mut Vec<Bytes>,
+        state: &mut SealingState,
+    ) -> Result<(), HistoryError> {
+        let Some(sealing) = self.sealing.as_ref().filter(|_| !paths.is_empty()) else {
+            return Ok(());
+        };
+        let files = self.group_files(sealing, group).await?;
+        let outdated = files
+            .outdated(|it| paths.binary_search(&it.path).is_ok())
+            .await?;
+        state.to_replace.extend(outdated.iter().map(file_number));
+        state.idle_at = None;
+        *paths = outdated.into_iter().map(|it| it.path).collect();
         Ok(())
     }
 

@@ -1,11 +1,12 @@
 //! The work of every replica: adopting the files that enter the manifest, and releasing those that leave it.
 
-use std::{collections::BTreeSet, time::Instant};
+use std::collections::BTreeSet;
 
 use ringtail_archive::{ArchiveError, OrphanPlan, SealedPath};
 use ringtail_checkpoint::CheckpointStore as _;
 use ringtail_proto::{GroupId, LogIndex};
 use ringtail_sealed::{FileRecord, FileState, SealError, file_number};
+use tokio::time::Instant;
 
 use super::{GroupFiles, STEP_TIME_MAX, SealingState};
 use crate::{Archiver, HistoryError, Sealing};

@@ -2,7 +2,9 @@
 
 use std::{fs, sync::atomic::Ordering};
 
-use ringtail_archive::{Archive, ArchiveError, ArchiveOptions, StoreLocation, verify};
+use ringtail_archive::{
+    Archive, ArchiveError, ArchiveOptions, BuiltObject, ObjectPath, StoreLocation, verify,
+};
 use ringtail_history::{Archiver, HistoryOptions};
 use ringtail_proto::{
     GroupId,
@@ -369,7 +371,7 @@ async fn gc_deletes_orphans_of_earlier_leaders_and_keeps_referenced_objects() {
     // Store one object as if from an earlier leader and one as if from a future leader.
     for term in [0, 1_000] {
         let bytes = node.archive.get(&referenced).await.unwrap();
-        let left = ringtail_archive::BuiltObject {
+        let left = BuiltObject {
             object: referenced.clone(),
             bytes,
         };
@@ -384,6 +386,55 @@ async fn gc_deletes_orphans_of_earlier_leaders_and_keeps_referenced_objects() {
     let kept = node.listed().await;
     assert!(kept.iter().any(|path| path.contains("-1000-")), "{kept:?}");
     node.assert_archived(1..3).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn gc_lists_the_folder_of_an_earlier_day_only_after_a_change_or_a_start() {
+    let ring = Ring::new(tidy());
+    let (node, _store) = ring.bootstrap_with_bucket().await;
+    node.submit(1..3).await;
+    node.archive_all().await;
+    let mut object = node.objects().into_values().next().unwrap();
+    let (path, bytes) = (
+        ObjectPath::from_object(&object).unwrap(),
+        node.archive.get(&object).await.unwrap(),
+    );
+    for day in ["2001-01-01", "2001-01-02"] {
+        object.path = ObjectPath {
+            received: day.parse().unwrap(),
+            ..path
+        }
+        .to_string()
+        .into();
+        node.archive
+            .put(&BuiltObject {
+                object: object.clone(),
+                bytes: bytes.clone(),
+            })
+            .await
+            .unwrap();
+    }
+    assert_eq!(node.archiver.run_once(false).await.deletes, 0);
+
+    (object.first_index, object.last_index) = (1_000, 1_000);
+    for (added, removed) in [(vec![object.clone()], vec![]), (vec![], vec![object.path])] {
+        let change = ArchiveChange {
+            added,
+            removed,
+            term: path.term,
+            ..ArchiveChange::default()
+        };
+        assert!(
+            node.partitions()
+                .change_archive(GROUP, change)
+                .await
+                .unwrap()
+        );
+    }
+    assert_eq!(node.archiver.run_once(false).await.deletes, 1);
+    let restarted = ring.archiver(node.partitions(), &node.archive);
+    assert_eq!(restarted.run_once(false).await.deletes, 1);
+    node.assert_tidy().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

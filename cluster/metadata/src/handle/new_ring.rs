@@ -120,7 +120,7 @@ pub fn begin_new_ring(store: &dyn CheckpointStore, ring: NewRing) -> Result<u32,
     let group = store.group(METADATA_GROUP);
     let group = group.map_err(MetadataError::storage)?;
     let found = group.snapshot();
-    let cluster: Option<Cluster> = rows::read(&*found, "cluster row", &rows::CLUSTER)?;
+    let cluster = rows::read_cluster(&*found)?;
     let cluster = cluster.ok_or(MetadataError::NotInitialised)?;
     let head: Option<Head> = rows::read(&*found, "head row", &rows::HEAD)?;
     let mut head = head.ok_or(MetadataError::NotInitialised)?;
@@ -146,7 +146,7 @@ pub fn begin_new_ring(store: &dyn CheckpointStore, ring: NewRing) -> Result<u32,
     batch.put(&rows::HEAD, encode(&head));
     batch.put(
         &rows::CLUSTER,
-        encode(&Cluster {
+        rows::cluster_to_row(&Cluster {
             id: ring.cluster,
             ..cluster
         }),

@@ -18,6 +18,7 @@ use crate::{
     records::{cluster_record::ClusterRecordWrite, record::RecordRow},
     ring::{
         cluster::Limits,
+        growth::GrowthChange,
         node::{self, NodeAddresses},
     },
     site::{
@@ -370,6 +371,8 @@ pub enum MetadataCommand {
         before: Vec<u8>,
         after: Vec<u8>,
     },
+    /// Requests or advances the splits of partitions.
+    ChangeGrowth(GrowthChange),
 }
 
 impl MetadataCommand {
@@ -397,6 +400,12 @@ impl MetadataCommand {
                 | Self::RecordErasedInPlace { .. }
                 | Self::ConfirmErasedInPlace { .. }
                 | Self::RetireExclusions { .. }
+                | Self::ChangeGrowth(
+                    GrowthChange::Begin
+                        | GrowthChange::RecordPrepared(..)
+                        | GrowthChange::RecordUnprepared(_)
+                        | GrowthChange::EndStage(..)
+                )
         )
     }
 
@@ -440,6 +449,7 @@ impl MetadataCommand {
             Self::ResolveSharedErasure { .. } => Feature::SharedDeviceErasure,
             Self::RecordAllCleared { .. } => Feature::BatchedPurges,
             Self::RetireExclusions { .. } => Feature::ExclusionRows,
+            Self::ChangeGrowth(_) => Feature::Splits,
             _ => return None,
         })
     }
@@ -477,6 +487,7 @@ impl MetadataCommand {
             | Self::RecordAllCleared { .. }
             | Self::ConfirmErasedInPlace { .. }
             | Self::ExpireVisits { .. }
+            | Self::ChangeGrowth(_)
             | Self::DeleteSiteRestorably { .. }
             | Self::RestoreSite { .. }
             | Self::ResetTime { .. }
@@ -718,6 +729,7 @@ impl fmt::Display for MetadataCommand {
             Self::RetireExclusions { site, .. } => {
                 write!(formatter, "retire exclusions of site {site}")
             }
+            Self::ChangeGrowth(change) => write!(formatter, "{change}"),
             Self::RecordAllCleared {
                 erasures,
                 node,

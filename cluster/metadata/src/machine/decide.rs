@@ -253,6 +253,7 @@ pub(crate) fn decide(
             before,
             after,
         } => rules.retire_exclusions(site, &before, after),
+        MetadataCommand::ChangeGrowth(change) => rules.change_growth(change),
         MetadataCommand::RecordAllCleared {
             erasures,
             node,
@@ -292,6 +293,7 @@ impl CommandRules<'_> {
             groups,
             slots,
             limits,
+            growth: crate::Growth::default(),
         };
         Decision::change(CommandOutcome::Done, Change::Cluster(Arc::new(cluster)))
     }

@@ -64,7 +64,12 @@ impl CommandRules<'_> {
                 });
             }
         }
-        if placement.target == target {
+        // A move is ignored during a switch, because the child inherits its parent's members. The next plan repeats it.
+        let is_switching = self
+            .view
+            .switching_split()
+            .is_some_and(|it| it.involves(group));
+        if placement.target == target || is_switching {
             return Decision::unchanged(CommandOutcome::Done);
         }
         Decision::placement(group, placement.moved_to(group, target))
@@ -152,7 +157,7 @@ impl CommandRules<'_> {
         Ok(())
     }
 
-    fn group_placement(&self, group: GroupId) -> Result<GroupPlacement, MetadataError> {
+    pub(super) fn group_placement(&self, group: GroupId) -> Result<GroupPlacement, MetadataError> {
         let placements = self.view.placement();
         let placement = placements.get(&group).cloned();
         placement.ok_or(MetadataError::UnknownGroup { group })

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `head` | applied position, next ids, bounds of the audit log |
 //! | `membership` | the group's membership, as the raft adapter encodes it |
-//! | `cluster` | the ring's description |
+//! | `cluster` | the ring's description; version 2 once a split was requested |
 //! | `site/` id | a site; version 2 if `keeps_source` is set or a goal records its creator |
 //! | `key/` id | a key |
 //! | `node/` id | a node; version 2 or later |
@@ -33,7 +33,7 @@ use ringtail_raft::LogPosition;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{
-    Erasure,
+    Cluster, Erasure, Growth,
     access::{audit::AuditRecord, key::Key},
     error::MetadataError,
     ids::{ErasureId, JoinTokenId, KeyId},
@@ -420,6 +420,17 @@ pub(crate) fn ring_to_row(ring: &RingState) -> Bytes {
 pub(crate) fn read_ring(snapshot: &dyn GroupSnapshot) -> Result<Option<RingState>, MetadataError> {
     let row = snapshot.get(&RING).map_err(MetadataError::storage)?;
     row.map(|row| decode_extended::<_, 1>("ring row", &row))
+        .transpose()
+}
+
+/// Encodes the cluster's row. Version 1 ends before the four fields of [`Cluster::growth`].
+pub(crate) fn cluster_to_row(cluster: &Cluster) -> Bytes {
+    encode_extended::<_, 4>(cluster, cluster.growth != Growth::default())
+}
+
+pub(crate) fn read_cluster(snapshot: &dyn GroupSnapshot) -> Result<Option<Cluster>, MetadataError> {
+    let row = snapshot.get(&CLUSTER).map_err(MetadataError::storage)?;
+    row.map(|row| decode_extended::<_, 4>("cluster row", &row))
         .transpose()
 }
 

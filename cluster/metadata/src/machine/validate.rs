@@ -116,6 +116,7 @@ pub(crate) fn validate(command: &MetadataCommand) -> Result<(), MetadataError> {
             ..
         } => check_list_length("imports", sources.len(), IMPORTS_MAX),
         MetadataCommand::RetireExclusions { before, after, .. } => check_rules_size(before).and(check_rules_size(after)),
+        MetadataCommand::ChangeGrowth(_) => Ok(()),
         MetadataCommand::RecordAllCleared { erasures, .. } => {
             check_list_length("erasures", erasures.len(), ERASURES_MAX)
         }

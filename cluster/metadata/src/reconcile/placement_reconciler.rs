@@ -6,8 +6,13 @@ use ringtail_proto::NodeId;
 use ringtail_runtime::boxed;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{NodeHealthSource, PlanOptions, ReconcilePlan, next_lost_node_transition, plan};
+use super::splits::{next_growth_change, waits_for_split};
+use super::{
+    NodeHealthSource, PlanOptions, ReconcilePlan, next_lost_node_transition, plan,
+    weights::stored_weights,
+};
 use crate::{
+    Split,
     error::MetadataError,
     handle::metadata::{Actor, Metadata},
     machine::command::MetadataCommand,
@@ -51,6 +56,8 @@ pub struct PlacementReconciler {
     actor: Actor,
     /// The set of active nodes and the time at which it last changed.
     active: (Vec<NodeId>, Instant),
+    /// The running split and the time at which it last changed.
+    split: (Option<Split>, Instant),
     /// The plan that was logged last.
     logged: String,
 }
@@ -70,6 +77,7 @@ impl PlacementReconciler {
             options,
             actor,
             active: (Vec::new(), Instant::now()),
+            split: (None, Instant::now()),
             logged: String::new(),
         }
     }
@@ -84,7 +92,15 @@ impl PlacementReconciler {
     ) -> ReconcilePlan {
         let view = metadata.view();
         let (nodes, placement) = (view.nodes(), view.placement());
-        plan(&nodes, reachable, &placement, &options.for_ring(&view))
+        let mut plan = plan(
+            &nodes,
+            reachable,
+            &placement,
+            &options.for_ring(&view),
+            &stored_weights(&view),
+        );
+        plan.next.retain(|change| !waits_for_split(&view, change));
+        plan
     }
 
     /// Runs until the future is dropped.
@@ -117,7 +133,21 @@ impl PlacementReconciler {
         let nodes = self.metadata.view().nodes();
         let nodes = nodes.iter().map(|node| node.id);
         let reachable = nodes.filter(|node| self.health.connected_for(*node).is_some());
-        let plan = Self::plan(&self.metadata, &reachable.collect(), self.options.plan);
+        let (reachable, split) = (reachable.collect(), self.metadata.view().split());
+        if self.split.0 != split {
+            self.split = (split, Instant::now());
+        }
+        if let Some(change) = next_growth_change(
+            &self.metadata.view(),
+            &reachable,
+            self.active.1.elapsed(),
+            self.split.1.elapsed(),
+        ) {
+            self.metadata
+                .execute(MetadataCommand::ChangeGrowth(change), &self.actor, "plan")
+                .await?;
+        }
+        let plan = Self::plan(&self.metadata, &reachable, self.options.plan);
         self.log(&plan);
         for change in plan.next {
             let command = MetadataCommand::MoveGroup {

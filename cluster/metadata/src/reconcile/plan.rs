@@ -4,7 +4,8 @@ use std::{collections::BTreeSet, fmt, sync::Arc};
 
 use ringtail_proto::{Feature, GroupId, NodeId};
 use ringtail_ring::{
-    GroupMove, Placement, PlacementOptions, PlacementPlan, RingNode, replication_factor,
+    GroupMove, GroupWeights, Placement, PlacementOptions, PlacementPlan, RingNode,
+    replication_factor,
 };
 
 use super::{available_nodes::AvailableNodes, replica_count::desired_replicas};
@@ -109,6 +110,7 @@ pub fn plan(
     reachable: &BTreeSet<NodeId>,
     placements: &PlacementMap,
     options: &PlanOptions,
+    weights: &GroupWeights,
 ) -> ReconcilePlan {
     let active: Vec<&Arc<Node>> = nodes.iter().filter(|node| node.is_active()).collect();
     if active.is_empty() {
@@ -123,7 +125,7 @@ pub fn plan(
             .collect(),
         reachable,
     };
-    let mut desired = desired_placement(&active, placements, options);
+    let mut desired = desired_placement(&active, placements, options, weights);
     for (group, target) in &mut desired.groups {
         let Some(placement) = placements.get(group) else {
             continue;
@@ -170,10 +172,11 @@ pub fn plan(
     }
 }
 
-fn desired_placement(
+pub(super) fn desired_placement(
     active: &[&Arc<Node>],
     placements: &PlacementMap,
     options: &PlanOptions,
+    weights: &GroupWeights,
 ) -> Placement {
     let ring: Vec<RingNode> = active
         .iter()
@@ -185,6 +188,7 @@ fn desired_placement(
         .filter(|group| *group != METADATA_GROUP)
         .collect();
     let mut desired = Placement::compute(&partitions, &ring, &options.placement);
+    desired.balance(&ring, weights);
     if let Some(placement) = placements.get(&METADATA_GROUP) {
         let voters = metadata_voters(active, &placement.target, options);
         desired.groups.insert(METADATA_GROUP, voters);

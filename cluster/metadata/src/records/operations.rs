@@ -1,6 +1,7 @@
 //! The records of operations on the whole ring. There is at most one of each kind.
 
 use ringtail_proto::{Feature, UnixMillis};
+use ringtail_ring::GroupWeights;
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -27,6 +28,27 @@ pub struct LastBackup {
 pub struct AuthorityRotation {
     /// Increases with each attempt, so that the nodes can reject the steps of an earlier one.
     pub number: u64,
+}
+
+/// The measurements by which the partitions are placed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PartitionWeights {
+    /// The load and the size of each partition.
+    pub partitions: GroupWeights,
+}
+
+impl ClusterRecord for PartitionWeights {
+    const KIND: &'static str = "partition weights";
+    const COUNT_MAX: u32 = 1;
+    const FEATURE: Feature = Feature::WeightedPlacement;
+
+    fn key(&self) -> ClusterRecordKey {
+        single_key()
+    }
+
+    fn validate(&self) -> Result<(), MetadataError> {
+        Ok(())
+    }
 }
 
 impl ClusterRecord for LastBackup {

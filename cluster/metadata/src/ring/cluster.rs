@@ -4,6 +4,8 @@ use ringtail_proto::UnixMillis;
 use ringtail_ring::SlotTable;
 use serde::{Deserialize, Serialize};
 
+use super::growth::Growth;
+
 use crate::ids::ClusterId;
 
 /// The ring's description, created once at the first start of its first node.
@@ -19,6 +21,8 @@ pub struct Cluster {
     pub slots: SlotTable,
     /// The limits of the metadata. They affect the outcome of commands, so they are part of the replicated state.
     pub limits: Limits,
+    /// The splits of partitions.
+    pub growth: Growth,
 }
 
 /// The limits of the metadata. Each limit has its own error.

@@ -6,7 +6,7 @@ use std::{
 };
 
 use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis};
-use ringtail_ring::SlotTable;
+use ringtail_ring::{Lineage, SlotTable};
 
 use super::{MetadataView, Tables};
 use crate::{
@@ -15,6 +15,7 @@ use crate::{
     ring::{
         cluster::Cluster,
         group_placement::{GroupPlacement, METADATA_GROUP},
+        growth::{Split, SplitStage},
         node::Node,
         placement_map::{PlacementMap, placement_of},
         ring_state::RingState,
@@ -113,6 +114,42 @@ impl MetadataView {
     #[must_use]
     pub fn cluster(&self) -> Option<Arc<Cluster>> {
         self.tables().cluster.load_full()
+    }
+
+    /// Returns the number of partitions.
+    #[must_use]
+    pub fn partition_count(&self) -> u32 {
+        self.cluster().map_or(0, |it| it.groups)
+    }
+
+    /// Returns the split that is under way.
+    #[must_use]
+    pub fn split(&self) -> Option<Split> {
+        self.cluster()?.split().cloned()
+    }
+
+    /// Returns the split that is in the stage [`SplitStage::Switching`].
+    #[must_use]
+    pub fn switching_split(&self) -> Option<Split> {
+        self.split().filter(|it| it.stage == SplitStage::Switching)
+    }
+
+    /// Returns the parents of the partitions.
+    #[must_use]
+    pub fn lineage(&self) -> Lineage {
+        self.cluster()
+            .map(|it| it.growth.lineage.clone())
+            .unwrap_or_default()
+    }
+
+    /// Like [`Self::hosted_by`], without a child whose replicas are still made from those of its parent.
+    #[must_use]
+    pub fn ready_to_open(&self, node: NodeId) -> BTreeSet<GroupId> {
+        let mut groups = self.hosted_by(node);
+        if let Some(split) = self.switching_split() {
+            groups.remove(&split.child);
+        }
+        groups
     }
 
     /// Returns the mapping from slots to groups.

@@ -63,8 +63,16 @@ impl MetadataView {
     #[must_use]
     pub fn sites_of_group(&self, group: GroupId) -> Vec<(SiteId, UnixMillis)> {
         let (slots, mut sites) = (self.slots(), Vec::new());
+        // A parent must keep the rows of its child until the switch has ended.
+        let handed_over = self
+            .split()
+            .filter(|it| it.parent == group && it.stage <= crate::SplitStage::Switching);
+        let handed_over = handed_over.map(|it| it.slots).unwrap_or_default();
         self.for_each_site(|site| {
-            sites.extend((slots.group_of(site.id) == group).then_some((site.id, site.created)));
+            sites.extend(
+                (slots.group_of(site.id) == group || handed_over.has_site(site.id))
+                    .then_some((site.id, site.created)),
+            );
         });
         sites.sort_unstable();
         sites

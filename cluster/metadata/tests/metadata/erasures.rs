@@ -20,7 +20,7 @@ fn replica() -> Replica {
     replica_at_level(3)
 }
 
-fn replica_at_level(level: u32) -> Replica {
+pub(crate) fn replica_at_level(level: u32) -> Replica {
     let mut replica = Replica::initialised(Limits::default());
     let addresses = NodeAddresses {
         http: "10.0.0.1:8080".into(),

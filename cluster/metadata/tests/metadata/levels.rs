@@ -17,7 +17,7 @@ use serde::{
 };
 
 /// The released levels, with the hashes of their lists. Each list includes the unreleased levels before it.
-const RELEASED: [(u32, &str); 14] = [
+const RELEASED: [(u32, &str); 15] = [
     (4, "d9d537e38e83b561"),
     (6, "4f7b01387cdb2247"),
     (7, "1eb9c40db31caaeb"),
@@ -32,6 +32,7 @@ const RELEASED: [(u32, &str); 14] = [
     (16, "51fc225ba08cde35"),
     (17, "f537ec2b4761fd93"),
     (18, "e537f815d6d1c356"),
+    (19, "afa9613d9178db67"),
 ];
 
 fn in_workspace(path: &str) -> PathBuf {

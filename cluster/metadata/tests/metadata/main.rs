@@ -9,6 +9,7 @@ mod generation_sets;
 mod golden;
 mod group;
 mod group_reconciler;
+mod growth;
 mod kept_data;
 mod levels;
 mod machine;

@@ -7,7 +7,7 @@ use ringtail_metadata::{
     reconcile::{PlanOptions, ReconcilePlan, groups_stopped_by_zone, plan, under_replicated},
 };
 use ringtail_proto::{GroupId, NodeId, UnixMillis};
-use ringtail_ring::PlacementOptions;
+use ringtail_ring::{GroupWeights, PlacementOptions};
 
 use crate::{records::setup_commands, support::Replica};
 
@@ -72,7 +72,13 @@ fn planned_with_unreachable(
     let reachable = reachable
         .filter(|node| !unreachable.contains(&node.0))
         .collect();
-    plan(nodes, &reachable, placement, &PlanOptions::default())
+    plan(
+        nodes,
+        &reachable,
+        placement,
+        &PlanOptions::default(),
+        &GroupWeights::new(),
+    )
 }
 
 /// Executes the plan until it is done, and returns the number of rounds.
@@ -318,7 +324,13 @@ fn two_replicas_stay_two_while_there_are_two_nodes() {
     let mut options = PlanOptions::default();
     options.placement.replicas_max = 1;
     let reachable = [NodeId(1), NodeId(2)].into();
-    let plan = plan(&nodes, &reachable, &placement, &options);
+    let plan = plan(
+        &nodes,
+        &reachable,
+        &placement,
+        &options,
+        &GroupWeights::new(),
+    );
     assert_eq!(plan.all.moves.len(), 4, "{plan}");
     nodes[1] = node(2, "", NodeState::Draining);
     execute_plan(&nodes, &mut placement);
@@ -419,13 +431,20 @@ fn five_voters_shrink_to_the_reachable_ones() {
         &all.iter().copied().collect(),
         &all_on_first_node(0),
         &options,
+        &GroupWeights::new(),
     );
     assert_eq!(grown.next[0].target, all);
     // Nodes 1 and 2 are lost, and only the first has been removed so far.
     nodes[0] = node(1, "", NodeState::Left);
     let groups = (0..8).map(|group| (GroupId(group), converged_on(&[1, 2, 3, 4, 5])));
     let reachable = ids(&[3, 4, 5]).into_iter().collect();
-    let shrunk = plan(&nodes, &reachable, &groups.collect(), &options);
+    let shrunk = plan(
+        &nodes,
+        &reachable,
+        &groups.collect(),
+        &options,
+        &GroupWeights::new(),
+    );
     assert_eq!(shrunk.all.moves.len(), 8);
     for change in shrunk.all.moves {
         assert_eq!(BTreeSet::from_iter(change.target), reachable);

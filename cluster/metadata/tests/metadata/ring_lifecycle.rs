@@ -18,6 +18,7 @@ use ringtail_metadata::{
     },
 };
 use ringtail_proto::{GroupId, LogIndex, NodeId, UnixMillis};
+use ringtail_ring::GroupWeights;
 
 use crate::support::{Replica, hash};
 
@@ -253,6 +254,7 @@ impl World {
             &self.up,
             &view.placement(),
             &PlanOptions::default(),
+            &GroupWeights::new(),
         )
     }
 

@@ -90,6 +90,9 @@ impl Partition {
             progress.on_history_changed();
         }
         drop(progress);
+        if let Some(HistoryCommand::Split(_)) = batch.history {
+            self.stop_foreign_sites();
+        }
         self.counters
             .log_bytes
             .fetch_add(batch.log_bytes, Ordering::Relaxed);

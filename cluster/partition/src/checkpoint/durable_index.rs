@@ -1,7 +1,7 @@
 //! The durable index, up to which a group's state is stored on disk.
 
 use ringtail_checkpoint::GroupBatch;
-use ringtail_proto::LogIndex;
+use ringtail_proto::{LogIndex, stored::SplitPhase};
 use ringtail_raft::LogPosition;
 use ringtail_runtime::spawn_blocking;
 
@@ -53,6 +53,10 @@ impl Partition {
         let (mut batch, history_index) = {
             let mut batch = GroupBatch::new();
             let history = &self.progress.lock().history;
+            // The stored state must stay before the split, so that this replica can still be copied for the child.
+            if history.ownership.phase() == SplitPhase::HandingOver {
+                return Ok(None);
+            }
             history.write(&mut batch);
             (batch, history.index())
         };

@@ -105,18 +105,14 @@ impl Maintenance {
         let plan = partition.maintenance_plan(is_forced);
         tracing::debug!(group = %partition.group, %plan, "checkpoint: starting a maintenance round");
         self.checkpoint(&plan, &mut report).await;
-        let stored = self.store_durable_index(is_forced).await;
-        let stored = stored.inspect_err(|error| partition.report_store_failure(error))?;
-        // Release the lock before calling Raft, which may be waiting for it to install a snapshot.
         drop(access);
-        if let Some(position) = stored {
-            self.notify_raft(position).await?;
-            report.has_advanced_durable_index = true;
+        if let Some(removed) = self.advance_durable_index(is_forced).await? {
+            (
+                report.has_advanced_durable_index,
+                report.removed_change_records,
+            ) = (true, removed);
         }
         let _access = partition.acquire_shared().await?;
-        if report.has_advanced_durable_index {
-            report.removed_change_records = partition.remove_obsolete_change_records().await?;
-        }
         if !is_forced {
             report.roll_ups = self.roll_up().await;
             report.removed_rows = partition.remove_ended().await?;
@@ -124,6 +120,25 @@ impl Maintenance {
         report.passivations = partition.passivate(&plan).await;
         self.update_metrics(&report);
         Ok(report)
+    }
+
+    /// Advances the durable index if that is due or forced. Returns the number of removed change records if it has advanced.
+    pub(crate) async fn advance_durable_index(
+        &self,
+        is_forced: bool,
+    ) -> Result<Option<usize>, PartitionError> {
+        let partition = &self.partition;
+        let access = partition.acquire_shared().await?;
+        let stored = self.store_durable_index(is_forced).await;
+        let stored = stored.inspect_err(|error| partition.report_store_failure(error))?;
+        // Release the lock before calling Raft, which may be waiting for it to install a snapshot.
+        drop(access);
+        let Some(position) = stored else {
+            return Ok(None);
+        };
+        self.notify_raft(position).await?;
+        let _access = partition.acquire_shared().await?;
+        partition.remove_obsolete_change_records().await.map(Some)
     }
 
     async fn checkpoint(&self, plan: &MaintenancePlan, report: &mut MaintenanceReport) {

@@ -1,12 +1,16 @@
 //! The local replica's view of the objects in a group's archive.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use bytes::Bytes;
 use ringtail_proto::{GroupId, LogIndex, stored::ArchiveObject};
 use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{
+    ChangedFolders, ManifestRevision,
     error::PartitionError,
     history::ArchiveBatchLimits,
     partition::Partition,
@@ -94,6 +98,42 @@ impl Partitions {
             purges: manifest.purges(),
             visits: manifest.visits(),
         })
+    }
+
+    /// Returns the folders in which a group's manifest has changed after a revision.
+    ///
+    /// # Errors
+    /// Fails if the partition is not on this node.
+    pub fn changed_folders(
+        &self,
+        group: GroupId,
+        after: ManifestRevision,
+    ) -> Result<ChangedFolders, PartitionError> {
+        Ok(self
+            .replica(group)?
+            .partition
+            .progress
+            .lock()
+            .folder_changes
+            .after(after))
+    }
+
+    /// Returns the objects of some folders, and those that lie between a folder's objects in the log, sorted by path.
+    ///
+    /// # Errors
+    /// Fails if the partition is not on this node.
+    pub fn objects_spanned_by(
+        &self,
+        group: GroupId,
+        folders: &BTreeSet<String>,
+    ) -> Result<Vec<ArchiveObject>, PartitionError> {
+        let (replica, mut objects) = (self.replica(group)?, BTreeMap::new());
+        for folder in folders {
+            let progress = replica.partition.progress.lock();
+            let spanned = progress.history.manifest.spanned_by(folder);
+            objects.extend(spanned.map(|it| (it.path.clone(), it.clone())));
+        }
+        Ok(objects.into_values().collect())
     }
 
     /// Returns the objects of a group that this node must store but is not known to have, newest first. See

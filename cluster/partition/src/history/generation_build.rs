@@ -46,8 +46,7 @@ impl Partitions {
     /// Fails if the partition is not on this node, the generation is unknown, or the rows built so far cannot be read.
     #[boxed]
     pub async fn build(&self, site: SiteGeneration) -> Result<GenerationBuild, PartitionError> {
-        let group = self.slots().group_of(site.site);
-        let partition = self.replica(group)?.partition.clone();
+        let partition = self.replica_for_site(site.site)?.partition.clone();
         GenerationBuild::begin(partition, site).await
     }
 
@@ -62,8 +61,8 @@ impl Partitions {
         after: LogIndex,
         to: LogIndex,
     ) -> Result<(Vec<Box<dyn ReplaySlice>>, LogIndex), PartitionError> {
-        let group = self.slots().group_of(site);
-        let partition = &self.replica(group)?.partition;
+        let partition = &self.replica_for_site(site)?.partition;
+        let group = partition.group;
         let after = partition.skip_purged_without_data(after);
         if after >= to {
             return Ok((Vec::new(), to));

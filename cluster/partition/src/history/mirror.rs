@@ -18,6 +18,7 @@ use crate::{
         codec::index_row,
         complete_generations::complete_key,
         generations::Generations,
+        ownership::Ownership,
         recorded_since::{RECORDED_SINCE_KEY, recorded_since},
     },
     state::active_generations::ActiveGenerations,
@@ -75,14 +76,28 @@ impl MirrorRoundInput {
         SiteReader::new(Arc::clone(&self.rows), site)
     }
 
-    /// Returns the group-level rows that describe the generations of its sites.
+    /// Returns the group-level rows that describe the generations of its sites, and its splits.
     #[must_use]
     pub fn group_rows(&self) -> Vec<RawRow> {
         let complete = self
             .reprocessed()
             .filter(|site| site.generation != Generation(0));
         let complete = complete.map(|site| (complete_key(site).encode(), Bytes::new()));
-        self.generations.rows().chain(complete).collect()
+        let ownership = self.ownership();
+        let splits = ownership
+            .last_child()
+            .map(|_| (Ownership::KEY.encode(), ownership.encode()));
+        self.generations
+            .rows()
+            .chain(complete)
+            .chain(splits)
+            .collect()
+    }
+
+    /// Returns the group's splits.
+    #[must_use]
+    pub fn ownership(&self) -> &Ownership {
+        &self.active_generations.ownership
     }
 }
 
@@ -125,6 +140,9 @@ impl Partitions {
         }
         let recorded_since = recorded_since(&*rows)?;
         let progress = partition.progress.lock();
+        if progress.history.ownership != active_generations.ownership {
+            return Ok(None);
+        }
         Ok(Some(MirrorRoundInput {
             term: before.term,
             applied,

@@ -50,8 +50,7 @@ impl Partitions {
     /// # Errors
     /// Fails if the partition is not on this node.
     pub fn has_removed_ended(&self, site: SiteId) -> Result<bool, PartitionError> {
-        let group = self.slots().group_of(site);
-        let partition = &self.replica(group)?.partition;
+        let partition = &self.replica_for_site(site)?.partition;
         Ok(partition.progress.lock().has_removed_ended(site))
     }
 
@@ -79,8 +78,7 @@ impl Partitions {
     /// # Errors
     /// Fails if the partition is not on this node.
     pub fn generations(&self, site: SiteId) -> Result<SiteGenerations, PartitionError> {
-        let group = self.slots().group_of(site);
-        let partition = &self.replica(group)?.partition;
+        let partition = &self.replica_for_site(site)?.partition;
         let progress = partition.progress.lock();
         let generations = &progress.history.generations;
         let live = generations.records(site).iter();

@@ -26,6 +26,7 @@ use crate::{
         manifest::truncated_archive_row,
         recorded_since::RECORDED_SINCE_KEY,
     },
+    split::child_copy::UNFINISHED_KEY,
     state::{log_holds::LogHold, node_state::SharedNodeState},
 };
 
@@ -43,7 +44,7 @@ pub struct GroupSnapshotView {
     pub leader_time: UnixMillis,
     /// The group's archived objects, keyed by path.
     pub objects: Arc<BTreeMap<Bytes, ArchiveObject>>,
-    rows: Arc<dyn GroupSnapshot>,
+    pub(crate) rows: Arc<dyn GroupSnapshot>,
     log: Arc<dyn LogSource>,
     node: Arc<SharedNodeState>,
     clock: Arc<dyn Clock>,
@@ -183,7 +184,8 @@ pub fn row_for_new_ring(
 ) -> Result<Option<RawRow>, PartitionError> {
     let decoded = GroupKey::decode(&key)?;
     // The new ring mirrors into its own keyspace, which is still empty, and its log may be shorter.
-    if decoded == RECORDED_SINCE_KEY || decoded == CheckpointedIndex::KEY {
+    // An unfinished copy for a split is as good as any other replica that lags.
+    if [RECORDED_SINCE_KEY, CheckpointedIndex::KEY, UNFINISHED_KEY].contains(&decoded) {
         return Ok(None);
     }
     if decoded != DurableIndexRow::KEY {

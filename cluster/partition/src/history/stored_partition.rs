@@ -15,6 +15,7 @@ use crate::{
         group_history::{GroupHistory, HistoryCommand},
     },
     site::entry::DecodedEntry,
+    split::child_copy::UNFINISHED_KEY,
 };
 
 /// The group-level state of a partition that is not open. It never writes to the rows. Calls block on disk I/O.
@@ -68,6 +69,20 @@ impl StoredPartition {
             None => {}
         }
         Ok(())
+    }
+
+    /// Returns the latest partition that has split from this one.
+    #[must_use]
+    pub fn last_child(&self) -> Option<GroupId> {
+        self.history.ownership.last_child()
+    }
+
+    /// Returns true if the rows are a copy for a split that has never started.
+    ///
+    /// # Errors
+    /// Fails if the rows cannot be read.
+    pub fn is_unfinished_copy(&self) -> Result<bool, PartitionError> {
+        Ok(self.rows.get(&UNFINISHED_KEY)?.is_some())
     }
 
     /// Returns the highest leader timestamp.

@@ -170,6 +170,14 @@ impl Generations {
         rows
     }
 
+    /// Removes the generations of the selected sites, and returns the changed rows.
+    pub(crate) fn remove_sites(&mut self, is_selected: impl Fn(SiteId) -> bool) -> Vec<RowChange> {
+        self.sites
+            .extract_if(.., |site, _| is_selected(*site))
+            .map(|(site, _)| (key_of(site), None))
+            .collect()
+    }
+
     /// Applies a command and returns the changed rows, or `None` if the command has no effect.
     pub(crate) fn apply(
         &mut self,

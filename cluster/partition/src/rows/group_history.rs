@@ -3,13 +3,13 @@
 //! Only entries of the group's log change it, so it is identical on every replica. It is stored together with the index
 //! of the last entry that changed it, and entries up to that index are ignored on replay.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_checkpoint::{GroupBatch, GroupKey, GroupSnapshot};
 use ringtail_proto::{
     GroupId, LogIndex, SiteId, UnixMillis,
-    stored::{ArchiveChange, GenerationCommand},
+    stored::{ArchiveChange, GenerationCommand, SplitChange},
 };
 use ringtail_raft::LogPosition;
 
@@ -19,6 +19,7 @@ use crate::{
         codec::{index_row, read_index},
         generations::Generations,
         manifest::Manifest,
+        ownership::Ownership,
     },
 };
 
@@ -34,6 +35,7 @@ pub(crate) enum HistoryCommand {
     Mirrored(LogIndex),
     /// The group's time returns to this one.
     TimeReset(UnixMillis),
+    Split(SplitChange),
 }
 
 /// The replicated archive manifest and generation list of a group.
@@ -43,6 +45,7 @@ pub(crate) struct GroupHistory {
     index: LogIndex,
     pub(crate) manifest: Manifest,
     pub(crate) generations: Generations,
+    pub(crate) ownership: Arc<Ownership>,
     /// This is not persisted, because mirroring a change twice is harmless.
     pub(crate) mirrored: Option<LogIndex>,
     /// Changes that have not been written to the rows yet.
@@ -60,6 +63,7 @@ impl GroupHistory {
             index,
             manifest: Manifest::load(group, rows)?,
             generations: Generations::load(rows)?,
+            ownership: Arc::new(Ownership::load(rows)?),
             mirrored: None,
             unwritten: BTreeMap::new(),
         })
@@ -77,6 +81,17 @@ impl GroupHistory {
         }
         let changes = match command {
             HistoryCommand::Archive(change) => self.manifest.apply(at.term, change),
+            HistoryCommand::Split(change) => self.ownership.after(at.index, change).map(|next| {
+                let mut rows = self.generations.remove_sites(|site| next.is_foreign(site));
+                rows.push((Ownership::KEY, Some(next.encode())));
+                self.ownership = Arc::new(next);
+                rows
+            }),
+            HistoryCommand::Generation(command)
+                if self.ownership.is_foreign(SiteId(command.site)) =>
+            {
+                None
+            }
             HistoryCommand::Generation(command) => self.generations.apply(at.index, command),
             HistoryCommand::Mirrored(_) | HistoryCommand::TimeReset(_) => None,
         };

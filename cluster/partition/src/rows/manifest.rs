@@ -76,6 +76,9 @@ pub(crate) struct Manifest {
     start: Option<ArchiveStart>,
     /// Shared with readers. A change copies the map only if a reader still holds it.
     objects: Arc<BTreeMap<Bytes, ArchiveObject>>,
+    /// The first log index of each object, keyed by its table, its last index and its path.
+    log_order: BTreeMap<(i32, u64, Bytes), u64>,
+    object_bytes: u64,
     removal_progress: Arc<RemovalProgressMap>,
     purges: u64,
     visits: Option<LogIndex>,
@@ -91,13 +94,10 @@ impl Manifest {
         if let Some(start) = rows.get(&START_KEY)? {
             manifest.start = Some(ArchiveStart::decode(&start)?);
         }
-        let mut objects = BTreeMap::new();
         for_each_row(rows, OBJECT_PREFIX, &mut |key, value| {
-            let object = read_object(&key, &value)?;
-            objects.insert(object.path.clone(), object);
+            manifest.insert(read_object(&key, &value)?);
             Ok(())
         })?;
-        manifest.objects = Arc::new(objects);
         let mut removal_progress = BTreeMap::new();
         for_each_row(rows, REMOVAL_PREFIX, &mut |_, value| {
             let removal = CarriedRemoval::decode(strip_version(&value, VERSION)?);
@@ -130,6 +130,26 @@ impl Manifest {
         &self.objects
     }
 
+    /// Returns the total size of the objects.
+    pub(crate) const fn object_bytes(&self) -> u64 {
+        self.object_bytes
+    }
+
+    /// Returns the objects of a folder, and those of the same table that lie between them in the log.
+    pub(crate) fn spanned_by(&self, folder: &str) -> impl Iterator<Item = &ArchiveObject> {
+        let span = self
+            .objects
+            .range(Bytes::from(folder.to_owned())..)
+            .take_while(|(path, _)| path.starts_with(folder.as_bytes()))
+            .map(|(_, it)| (it.table, it.first_index, it.last_index))
+            .reduce(|(table, first, last), (_, start, end)| {
+                (table, first.min(start), last.max(end))
+            });
+        span.into_iter()
+            .flat_map(|(table, first, last)| self.covering(table, first, last))
+            .filter_map(|path| self.objects.get(path))
+    }
+
     /// Returns the progress of row removals.
     pub(crate) const fn removal_progress(&self) -> &Arc<RemovalProgressMap> {
         &self.removal_progress
@@ -151,13 +171,12 @@ impl Manifest {
             return None;
         }
         let mut rows = Vec::new();
-        let objects = Arc::make_mut(&mut self.objects);
         for path in &change.removed {
-            objects.remove(path);
+            self.remove(path);
             rows.push((object_key(path), None));
         }
         for object in &change.added {
-            objects.insert(object.path.clone(), object.clone());
+            self.insert(object.clone());
             rows.push((object_key(&object.path), Some(encode_row(object))));
         }
         for removal in &change.carried {
@@ -188,6 +207,33 @@ impl Manifest {
             self.archived = Some(archived);
         }
         Some(rows)
+    }
+
+    fn insert(&mut self, object: ArchiveObject) {
+        self.remove(&object.path);
+        self.object_bytes = self.object_bytes.saturating_add(object.bytes);
+        self.log_order.insert(
+            (object.table, object.last_index, object.path.clone()),
+            object.first_index,
+        );
+        Arc::make_mut(&mut self.objects).insert(object.path.clone(), object);
+    }
+
+    fn remove(&mut self, path: &Bytes) {
+        if let Some(object) = Arc::make_mut(&mut self.objects).remove(path) {
+            self.object_bytes = self.object_bytes.saturating_sub(object.bytes);
+            self.log_order
+                .remove(&(object.table, object.last_index, object.path));
+        }
+    }
+
+    /// Returns the paths of a table's objects that cover any entry in `first..=last`. Objects that end earlier are not visited.
+    fn covering(&self, table: i32, first: u64, last: u64) -> impl Iterator<Item = &Bytes> {
+        self.log_order
+            .range((table, first, Bytes::new())..)
+            .take_while(move |((other, ..), _)| *other == table)
+            .filter(move |(_, start)| **start <= last)
+            .map(|((.., path), _)| path)
     }
 
     fn record_removal(&mut self, removal: &CarriedRemoval) -> RowChange {
@@ -224,15 +270,17 @@ impl Manifest {
     /// in log order.
     fn would_overlap(&self, change: &ArchiveChange) -> bool {
         let removed: BTreeSet<&Bytes> = change.removed.iter().collect();
-        let kept = self.objects.values();
-        let kept = kept.filter(|object| !removed.contains(&object.path));
         change.added.iter().enumerate().any(|(position, added)| {
-            let others = kept.clone().chain(change.added.iter().skip(position + 1));
+            let (table, first, last) = (added.table, added.first_index, added.last_index);
+            let mut later = change.added.iter().skip(position + 1);
             // An object without a table covers no entries.
-            let mut others = others.filter(|other| other.table == added.table && added.table != 0);
-            others.any(|other| {
-                other.first_index <= added.last_index && added.first_index <= other.last_index
-            })
+            table != 0
+                && (self
+                    .covering(table, first, last)
+                    .any(|path| !removed.contains(path))
+                    || later.any(|it| {
+                        it.table == table && it.first_index <= last && first <= it.last_index
+                    }))
         })
     }
 }

@@ -65,6 +65,7 @@ impl DecodedEntry {
             PartitionEntryBody::TimeReset(_) => {
                 Some(HistoryCommand::TimeReset(self.at.leader_time))
             }
+            PartitionEntryBody::Split(change) => Some(HistoryCommand::Split(change.clone())),
             // Leaders of older versions wrote the mirror in a format that this version does not read.
             PartitionEntryBody::Mirrored(mirrored) => mirrored
                 .is_plain
@@ -81,6 +82,7 @@ impl DecodedEntry {
             PartitionEntryBody::Archive(_)
             | PartitionEntryBody::Generation(_)
             | PartitionEntryBody::TimeReset(_)
+            | PartitionEntryBody::Split(_)
             | PartitionEntryBody::Mirrored(_) => 0,
         };
         (0..count).map(|position| {
@@ -111,6 +113,7 @@ impl Slice {
             PartitionEntryBody::Archive(_)
             | PartitionEntryBody::Generation(_)
             | PartitionEntryBody::TimeReset(_)
+            | PartitionEntryBody::Split(_)
             | PartitionEntryBody::Mirrored(_) => {
                 unreachable!("a history entry has no slices")
             }
@@ -187,6 +190,7 @@ pub(crate) fn decode_body(
         PartitionEntryBody::Archive(_)
         | PartitionEntryBody::Generation(_)
         | PartitionEntryBody::TimeReset(_)
+        | PartitionEntryBody::Split(_)
         | PartitionEntryBody::Mirrored(_) => None,
     }))
 }
@@ -197,6 +201,10 @@ fn decode(
     command: Bytes,
 ) -> Result<Option<(UnixMillis, PartitionEntryBody)>, PartitionError> {
     match PartitionEntry::from_log(command) {
+        Ok(PartitionEntry {
+            body: Some(PartitionEntryBody::Split(change)),
+            ..
+        }) if change.group != group.0 => Ok(None),
         Ok(PartitionEntry {
             stamp_ms,
             body: Some(body),

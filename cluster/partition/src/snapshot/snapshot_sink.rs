@@ -116,8 +116,9 @@ impl StoreSink {
         let decoded = GroupKey::decode(&key).map_err(|error| self.reject(error.to_string()))?;
         match decoded {
             GroupKey::Site(site, _) => {
-                let owner = self.partition.node.slots.group_of(site.site);
-                if owner != self.partition.group {
+                let layout = self.partition.node.layout.read();
+                let owner = layout.slots.group_of(site.site);
+                if !layout.lineage.comes_from(owner, self.partition.group) {
                     let message = format!("it has a row of site {site}, which is in group {owner}");
                     return Err(self.reject(message));
                 }

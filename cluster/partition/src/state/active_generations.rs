@@ -7,7 +7,7 @@ use std::{
 
 use ringtail_proto::{Generation, LogIndex, SiteGeneration, SiteId};
 
-use crate::rows::generations::Generations;
+use crate::rows::{generations::Generations, group_history::GroupHistory, ownership::Ownership};
 
 /// The generations that receive entries, and which of them is the primary. Clones are cheap and immutable.
 #[derive(Clone, Debug, Default)]
@@ -15,6 +15,8 @@ pub(crate) struct ActiveGenerations {
     /// The active generations of reprocessed sites, with an empty list for a deleted site. Every other site has only
     /// its initial generation.
     reprocessed: Arc<BTreeMap<SiteId, Vec<ActiveGeneration>>>,
+    /// A site of another group has no generation.
+    pub(crate) ownership: Arc<Ownership>,
 }
 
 /// A generation that receives a site's entries.
@@ -56,7 +58,23 @@ impl ActiveGenerations {
         }
         Self {
             reprocessed: Arc::new(later),
+            ownership: Arc::default(),
         }
+    }
+
+    pub(crate) fn of_history(history: &GroupHistory, complete: &BTreeSet<SiteGeneration>) -> Self {
+        Self {
+            ownership: Arc::clone(&history.ownership),
+            ..Self::new(&history.generations, complete)
+        }
+    }
+
+    /// Returns `None` if the site has only its initial generation.
+    fn candidates(&self, site: SiteId) -> Option<&[ActiveGeneration]> {
+        if self.ownership.is_foreign(site) {
+            return Some(&[]);
+        }
+        self.reprocessed.get(&site).map(Vec::as_slice)
     }
 
     /// Calls `visit` for each generation that receives the site's entry at `index`. The flag is true for the primary
@@ -67,7 +85,7 @@ impl ActiveGenerations {
         index: LogIndex,
         mut visit: impl FnMut(SiteGeneration, bool),
     ) {
-        let Some(candidates) = self.reprocessed.get(&site) else {
+        let Some(candidates) = self.candidates(site) else {
             return visit(SiteGeneration::first(site), true);
         };
         let receivers = candidates
@@ -101,7 +119,7 @@ impl ActiveGenerations {
 
     /// Returns the generations that receive the site's new entries.
     pub(crate) fn for_site(&self, site: SiteId) -> impl Iterator<Item = SiteGeneration> {
-        let later = self.reprocessed.get(&site);
+        let later = self.candidates(site);
         let initial = later.is_none().then(|| SiteGeneration::first(site));
         let live = later.into_iter().flatten();
         let live = live.filter(|candidate| candidate.until.is_none());

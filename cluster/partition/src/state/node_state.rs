@@ -5,18 +5,19 @@ use std::sync::{
     atomic::{AtomicUsize, Ordering},
 };
 
-use ringtail_ring::SlotTable;
+use parking_lot::RwLock;
+use ringtail_ring::{Lineage, SlotTable};
 
 use crate::{
     checkpoint::pacing::CheckpointPacing,
     options::PartitionOptions,
+    split::PartitionLayout,
     state::{failure::FatalError, memory_budget::MemoryBudget, throttle::Throttle},
 };
 
 /// State shared by all partitions of a node.
 pub(crate) struct SharedNodeState {
-    /// The mapping from sites to partitions.
-    pub(crate) slots: SlotTable,
+    pub(crate) layout: RwLock<PartitionLayout>,
     /// The first fatal error. A stopped partition only resumes after a restart.
     pub(crate) failure: FatalError,
     /// The rate limit for outgoing snapshots.
@@ -31,7 +32,11 @@ pub(crate) struct SharedNodeState {
 impl SharedNodeState {
     pub(crate) fn new(slots: SlotTable, options: &PartitionOptions) -> Self {
         Self {
-            slots,
+            layout: RwLock::new(PartitionLayout {
+                slots: Arc::new(slots),
+                lineage: Lineage::default(),
+                handover: None,
+            }),
             failure: FatalError::default(),
             throttle: Throttle::new(options.snapshot_bytes_per_second_max),
             memory: Arc::new(MemoryBudget::new(options.memory_bytes_max)),

@@ -14,6 +14,7 @@ use crate::{
         checkpointed_index::CheckpointedIndex, durable_index_row::DurableIndexRow,
         group_history::GroupHistory, retention_bound::RetentionBound,
     },
+    state::folder_changes::FolderChanges,
     state::{
         active_generations::{ActiveGenerations, is_complete},
         index_runs::IndexRuns,
@@ -45,10 +46,13 @@ pub(crate) struct PartitionProgress {
     removed: BTreeSet<SiteGeneration>,
     /// Archived objects that this node is not known to be able to read.
     pub(crate) missing_objects: BTreeSet<Bytes>,
+    pub(crate) folder_changes: FolderChanges,
     /// The entries that still have to be archived.
     pub(crate) unarchived: IndexRuns,
     /// The index of the last entry with site data.
     pub(crate) last_data_index: LastDataIndex,
+    /// The index of the last split whose sites have been removed from this replica.
+    pub(crate) cleared_split: Option<LogIndex>,
     /// Set when applying an entry failed. No further entries are applied.
     pub(crate) failure: Option<String>,
     /// Set when the partition is closed on this node.
@@ -64,7 +68,7 @@ impl PartitionProgress {
     ) -> Self {
         let mut progress = Self {
             missing_objects: history.manifest.objects().keys().cloned().collect(),
-            active_generations: ActiveGenerations::new(&history.generations, &complete),
+            active_generations: ActiveGenerations::of_history(&history, &complete),
             complete,
             history,
             ..Self::default()
@@ -119,7 +123,7 @@ impl PartitionProgress {
             .filter(|site| is_live_here(*site))
             .collect();
         self.history.forget_ended(|site| !live_here.contains(&site));
-        self.active_generations = ActiveGenerations::new(&self.history.generations, &self.complete);
+        self.active_generations = ActiveGenerations::of_history(&self.history, &self.complete);
         if let Some(archived) = self.history.manifest.archived() {
             let index = archived.position.index;
             self.unarchived.forget_through(index);
@@ -130,7 +134,7 @@ impl PartitionProgress {
     /// Records that a generation is fully built.
     pub(crate) fn mark_complete(&mut self, site: SiteGeneration) {
         self.complete.insert(site);
-        self.active_generations = ActiveGenerations::new(&self.history.generations, &self.complete);
+        self.active_generations = ActiveGenerations::of_history(&self.history, &self.complete);
     }
 
     /// Returns the generations that ended at or below the durable index and may still have rows on this replica.
@@ -177,9 +181,12 @@ impl PartitionProgress {
     pub(crate) fn on_objects_changed(&mut self, change: &ArchiveChange) {
         for path in &change.removed {
             self.missing_objects.remove(path);
+            self.folder_changes.record(path);
         }
-        let added = change.added.iter().map(|object| object.path.clone());
-        self.missing_objects.extend(added);
+        for object in &change.added {
+            self.missing_objects.insert(object.path.clone());
+            self.folder_changes.record(&object.path);
+        }
     }
 
     /// Returns the first entry above the durable index that is archived only in a missing object. Visit objects and sealed

@@ -4,3 +4,4 @@
 
 mod partitions;
 mod ring;
+mod split_fence;

@@ -124,6 +124,13 @@ impl Batcher {
     /// Passes the entry to the leader: with a leader timestamp if this node leads, otherwise unchanged.
     fn send_to_leader(&mut self, in_flight: &mut InFlightEntry, leader: Leader) -> Attempt {
         let entry = &mut in_flight.entry;
+        if in_flight.failure.is_some()
+            && let Some(router) = self.deps.router.upgrade()
+            && router.needs_division(self.deps.group, entry.bytes.bytes())
+        {
+            return ready(router.submit_divided(self.deps.group, entry.bytes.bytes().clone()))
+                .boxed();
+        }
         match (leader, &self.log) {
             (Leader::Here, Some(log)) => {
                 self.leader_time = self.next_leader_time(log.as_ref());

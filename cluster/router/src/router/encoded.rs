@@ -36,7 +36,11 @@ impl Router {
         trace: &TraceParent,
     ) -> Result<EntrySubmission, RouteError> {
         self.inner.gate.check_commands()?;
-        let group_queue = self.group_queue(group)?;
+        // The sender may have heard of a new group first.
+        let group_queue = self.group_queue(group).map_err(|_| RouteError::NotLeader {
+            group,
+            leader: None,
+        })?;
         let leader = group_queue.leadership.leader();
         if leader != Leader::Here {
             let leader = leader.peer();
@@ -101,15 +105,17 @@ impl Router {
             if self.group_of(SiteId(site)) == group {
                 Ok(())
             } else {
-                Err(rejected(format!(
-                    "site {site} does not belong to this group"
-                )))
+                // The sender retries until both nodes know of the split.
+                Err(RouteError::Unavailable {
+                    group,
+                    message: format!("site {site} does not belong to this group"),
+                })
             }
         };
         match decoded.body {
             None => Err(rejected("the entry has no body".to_owned())),
             Some(Body::Site(command)) => check_site(command.site).map(|()| 0),
-            Some(Body::Archive(_) | Body::Mirrored(_) | Body::TimeReset(_) | Body::Generation(_)) => Err(rejected(
+            Some(Body::Archive(_) | Body::Mirrored(_) | Body::TimeReset(_) | Body::Generation(_) | Body::Split(_)) => Err(rejected(
                 "archive, mirror, generation and time entries are written only by the group's own background jobs".to_owned(),
             )),
             Some(Body::Events(batch)) => {
@@ -127,7 +133,7 @@ impl Router {
         }
     }
 
-    fn submit_encoded(
+    pub(super) fn submit_encoded(
         &self,
         group: GroupId,
         entry: Bytes,
@@ -150,7 +156,7 @@ impl Router {
             reply_sender,
             admission_permit,
         })?;
-        self.notify_batcher(group_queue, events, kind == EntryKind::Peer && events > 0);
+        self.notify_batcher(&group_queue, events, kind == EntryKind::Peer && events > 0);
         Ok(submission)
     }
 }

@@ -1,24 +1,38 @@
 //! Startup of the router.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use actix::Actor as _;
 use actix_rt::{Arbiter, ArbiterHandle};
+use arc_swap::ArcSwap;
 use parking_lot::Mutex;
+use ringtail_proto::GroupId;
 use ringtail_ring::SlotTable;
-use ringtail_runtime::boxed;
+use ringtail_runtime::{Clock, boxed};
 use tokio::sync::Notify;
 
-use super::{Executor, GroupQueue, GroupRoute, Rounds, Router, RouterDeps, RouterInner};
+use super::{
+    Executor, GroupQueue, GroupRoute, Rounds, Router, RouterDeps, RouterInner, Routes,
+    divided::WeakRouter,
+};
 use crate::{
     RouteError, RouterOptions,
     admission::AdmissionLimit,
     batcher::{Batcher, BatcherDeps, Started},
     budget::Budget,
     inbox::Inbox,
+    link::LeaderLink,
     spool::{Spool, forward_spooled, maintain_copies},
     stage_metrics::{ReplicateMetrics, RouteMetrics},
 };
+
+/// The dependencies that only batchers need.
+pub(super) struct BatcherFactory {
+    clock: Arc<dyn Clock>,
+    leaders: Arc<dyn LeaderLink>,
+    metrics: Arc<ReplicateMetrics>,
+    arbiters: Vec<ArbiterHandle>,
+}
 
 impl Router {
     /// Starts one batcher per group and begins to forward the files that an earlier run left in the spool.
@@ -34,10 +48,8 @@ impl Router {
         deps: RouterDeps,
     ) -> Result<Self, RouteError> {
         options.check()?;
-        let mut groups: Vec<_> = routes.iter().map(|route| route.group).collect();
-        groups.sort_unstable();
-        let mut slot_groups = slots.partitions().into_keys();
-        if let Some(group) = slot_groups.find(|group| groups.binary_search(group).is_err()) {
+        let mut groups = slots.partitions().into_keys();
+        if let Some(group) = groups.find(|group| routes.iter().all(|it| it.group != *group)) {
             return Err(RouteError::UnknownGroup(group));
         }
         let RouterDeps {
@@ -50,55 +62,21 @@ impl Router {
         } = deps;
         let spool = Spool::open(node, options, Arc::clone(&clock), copies, spool).await?;
         let (own_arbiters, handles) = start_arbiters(executor);
-        let metrics = Arc::new(ReplicateMetrics::new());
-        let rounds = Arc::new(Rounds::new(&options));
-        let mut group_queues = Vec::with_capacity(routes.len());
-        for (
-            position,
-            GroupRoute {
-                group,
-                log,
-                leadership,
-            },
-        ) in routes.into_iter().enumerate()
-        {
-            let inbox = Arc::new(Inbox::default());
-            let deps = BatcherDeps {
-                group,
-                inbox: Arc::clone(&inbox),
-                rounds: Arc::clone(&rounds),
-                leadership: Arc::clone(&leadership),
-                link: Arc::clone(&leaders),
-                clock: Arc::clone(&clock),
-                spool: Arc::clone(&spool),
-                options,
-                metrics: Arc::clone(&metrics),
-            };
-            let batcher = Batcher::new(deps, log);
-            let batcher = match handles.get(position % handles.len().max(1)) {
-                Some(arbiter) => Batcher::start_in_arbiter(arbiter, |_| batcher),
-                None => batcher.start(),
-            };
-            batcher
-                .send(Started)
-                .await
-                .map_err(|_| RouteError::Stopping)?;
-            let admission = AdmissionLimit::new(group, options.group_submissions_max);
-            group_queues.push(GroupQueue {
-                group,
-                leadership,
-                batcher,
-                inbox,
-                admission,
-            });
-        }
-        group_queues.sort_by_key(|group_queue| group_queue.group);
+        let batchers = BatcherFactory {
+            clock,
+            leaders,
+            metrics: Arc::new(ReplicateMetrics::new()),
+            arbiters: handles.clone(),
+        };
         let router = Self {
             inner: Arc::new(RouterInner {
                 options,
-                slots,
-                group_queues,
-                rounds,
+                routes: ArcSwap::from_pointee(Routes {
+                    slots: slots.clone(),
+                    queues: BTreeMap::new(),
+                }),
+                batchers,
+                rounds: Arc::new(Rounds::new(&options)),
                 shut_down: Notify::new(),
                 budget: Budget::new(&options),
                 gate: Arc::default(),
@@ -107,6 +85,7 @@ impl Router {
                 own_arbiters: Mutex::new(own_arbiters),
             }),
         };
+        router.add_routes(slots, routes).await?;
         let (forwarding, copy_maintenance) = (
             forward_spooled(Arc::clone(&spool), router.clone()),
             maintain_copies(spool),
@@ -126,6 +105,78 @@ impl Router {
             }
         }
         Ok(router)
+    }
+
+    /// Returns true if the router has a route to a group.
+    #[must_use]
+    pub fn has_route(&self, group: GroupId) -> bool {
+        self.group_queue(group).is_ok()
+    }
+
+    /// Starts the batchers of new groups, and then switches to a table with their slots. Calls must not overlap.
+    ///
+    /// # Errors
+    /// Fails if the router is stopping.
+    #[boxed]
+    pub async fn add_routes(
+        &self,
+        slots: SlotTable,
+        routes: Vec<GroupRoute>,
+    ) -> Result<(), RouteError> {
+        let mut queues = self.inner.routes.load().queues.clone();
+        for route in routes {
+            let queue = self.start_batcher(route);
+            queue
+                .batcher
+                .send(Started)
+                .await
+                .map_err(|_| RouteError::Stopping)?;
+            queues.insert(queue.group, Arc::new(queue));
+        }
+        self.inner.routes.store(Arc::new(Routes { slots, queues }));
+        Ok(())
+    }
+
+    fn start_batcher(
+        &self,
+        GroupRoute {
+            group,
+            log,
+            leadership,
+        }: GroupRoute,
+    ) -> GroupQueue {
+        let (inner, inbox) = (&self.inner, Arc::new(Inbox::default()));
+        let BatcherFactory {
+            clock,
+            leaders,
+            metrics,
+            arbiters,
+        } = &inner.batchers;
+        let deps = BatcherDeps {
+            group,
+            router: WeakRouter(Arc::downgrade(inner)),
+            inbox: Arc::clone(&inbox),
+            rounds: Arc::clone(&inner.rounds),
+            leadership: Arc::clone(&leadership),
+            link: Arc::clone(leaders),
+            clock: Arc::clone(clock),
+            spool: Arc::clone(&inner.spool),
+            options: inner.options,
+            metrics: Arc::clone(metrics),
+        };
+        let batcher = Batcher::new(deps, log);
+        let batcher = match arbiters.get(group.0 as usize % arbiters.len().max(1)) {
+            Some(arbiter) => Batcher::start_in_arbiter(arbiter, |_| batcher),
+            None => batcher.start(),
+        };
+        let admission = AdmissionLimit::new(group, inner.options.group_submissions_max);
+        GroupQueue {
+            group,
+            leadership,
+            batcher,
+            inbox,
+            admission,
+        }
     }
 }
 

@@ -146,6 +146,12 @@ async fn forward(spool: &Spool, router: &Router, key: FileKey) -> Outcome {
 }
 
 async fn send(router: &Router, entry: SpooledEntry) -> Result<(), RouteError> {
+    if router.needs_division(entry.group, &entry.bytes) {
+        return router
+            .submit_divided(entry.group, entry.bytes)?
+            .committed()
+            .await;
+    }
     router.submit_spooled(entry)?.committed().await
 }
 

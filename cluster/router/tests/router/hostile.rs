@@ -85,11 +85,12 @@ async fn invalid_entry_is_rejected_and_the_next_is_accepted() {
         (1, vec![99].into(), "internal"),
         (1, bodyless.to_log(), "internal"),
         (1, entry(site, 1, 5), "internal"),
-        (1, entry(foreign, 1, 0), "internal"),
-        (1, command.to_log(), "internal"),
+        // The sender may know of a split that this node does not, or the reverse.
+        (1, entry(foreign, 1, 0), "unavailable"),
+        (1, command.to_log(), "unavailable"),
         (1, entry(site, 11, 0), "too_large"),
-        (9, entry(site, 1, 0), "internal"),
-        (0, entry(site, 1, 0), "internal"),
+        (9, entry(site, 1, 0), "unavailable"),
+        (0, entry(site, 1, 0), "unavailable"),
     ];
     let sent = cases.iter().map(|case| (case.0, case.1.clone()));
     let sent = sent.chain([(1, entry(site, 10, 0))]).collect();

@@ -17,7 +17,10 @@ use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
 use ringtail_runtime::Clock;
 
 use self::lease::MetadataLease;
-use crate::{error::ApiError, quotas::Shares};
+use crate::{
+    error::ApiError,
+    quotas::{RequestTurn, Shares},
+};
 
 pub use caller::{AccountCaller, ApiCaller, CallerSites};
 pub(crate) use guests::not_shared;
@@ -134,7 +137,22 @@ impl AccessControl {
     pub fn count_change(&self, caller: &ApiCaller, domain: Option<&str>) -> Result<(), ApiError> {
         let site = domain.and_then(|domain| self.site(caller, Scope::Admin, domain).ok());
         self.shares
-            .count_change(caller, site.map(|site| site.id), self.now())
+            .count_change(caller, site.map(|site| site.id), &*self.clock)
+    }
+
+    /// Delays a request while its tenant exceeds its share of the node's time. Fails if the caller's credential has ended meanwhile.
+    pub async fn wait_for_turn(
+        &self,
+        caller: &ApiCaller,
+        domain: Option<&str>,
+    ) -> Result<Option<RequestTurn>, ApiError> {
+        let site = domain.and_then(|domain| self.accessible_site(caller, domain).ok());
+        let turn = self
+            .shares
+            .wait_for_turn(caller, site.map(|site| site.id))
+            .await?;
+        turn.map(|turn| self.revalidate(caller).map(|()| turn))
+            .transpose()
     }
 
     /// Fails if the site is suspended or deleted.

@@ -20,7 +20,7 @@ use ringtail_metadata::Scope;
 use ringtail_partition::Partitions;
 use ringtail_proto::{
     ErrorKind, GroupId, UnixMillis,
-    stored::{ArchiveObject, ArchiveTable},
+    stored::{ArchiveObject, ArchiveTable, SplitPhase},
 };
 use tokio::time::{Instant, sleep};
 
@@ -70,9 +70,21 @@ impl ArchiveAdminService {
                 objects: objects.iter().map(object_document).collect(),
             });
         }
+        // After a recovery, partitions can repeat a split that the metadata has finished.
+        let is_dividing = self.partitions.hosted().into_iter().any(|group| {
+            self.partitions
+                .ownership(group)
+                .is_ok_and(|it| it.phase() != SplitPhase::Idle)
+        });
         Ok(ArchiveDocument {
             location: self.archive_service.location(),
             is_reached: self.archive_service.is_reachable(),
+            has_repeated_rows: is_dividing
+                || self
+                    .access
+                    .metadata_view
+                    .split()
+                    .is_some_and(|it| it.stage > ringtail_metadata::SplitStage::Copying),
             groups,
         })
     }

@@ -15,7 +15,7 @@ use crate::{
     registry::NodeServices,
     reprocess::ReprocessService,
     retention::RetentionJob,
-    ring::export_ring_metrics,
+    ring::{export_ring_metrics, rebalance_by_weight},
 };
 
 const TIMEZONE_CHANGES_INTERVAL: Duration = Duration::from_secs(2);
@@ -49,6 +49,13 @@ impl NodeServices {
                 .clone()
                 .run_schedule(schedule, deps.actor.clone());
             jobs.spawn("scheduled backup", backups);
+        }
+        if let Some(interval) = deps.rebalance_interval {
+            let (poller, clock) = (self.ring.poller.clone(), Arc::clone(&deps.clock));
+            jobs.spawn(
+                "rebalance",
+                rebalance_by_weight(poller, clock, interval, deps.actor.clone()),
+            );
         }
         if deps.archive.is_local() {
             let former_groups = FormerGroups::new(deps.clone(), self.ring.poller.clone());

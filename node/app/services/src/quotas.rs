@@ -1,6 +1,7 @@
 //! The quotas and the usage of teams and sites. Quotas keep one tenant from exhausting a shared resource.
 
 mod allowances;
+mod pacing;
 mod shares;
 mod stored;
 mod usage;
@@ -19,6 +20,7 @@ use crate::{
     reports::ReportService,
 };
 
+pub use pacing::RequestTurn;
 #[cfg(test)]
 pub(crate) use shares::Holdings;
 pub(crate) use shares::ResourceUse;

@@ -111,6 +111,8 @@ pub struct ServiceDeps {
     pub commit: &'static str,
     /// The settings of scheduled backups, if there are any.
     pub backup_schedule: Option<BackupSchedule>,
+    /// The interval at which the partitions are measured for their placement, if they are.
+    pub rebalance_interval: Option<std::time::Duration>,
     /// The store with its sealed rows, and the age at which months are sealed.
     pub sealed: SealedHistory,
     /// The connections to the other nodes.

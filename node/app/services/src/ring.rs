@@ -9,6 +9,8 @@ mod health;
 mod ingest_pause;
 mod node_status;
 mod overview;
+mod partitions;
+mod rebalance;
 mod removal_check;
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -27,12 +29,12 @@ use ringtail_partition::Partitions;
 use ringtail_peers::NodeCredentials;
 use ringtail_proto::{ErrorKind, NodeId, SiteId};
 
-pub(crate) use self::health::HealthSummary;
 use self::{
     archive_check::{ArchivePoller, check_archive_loss},
     document::RingSnapshot,
     removal_check::RemovalCheck,
 };
+pub(crate) use self::{health::HealthSummary, rebalance::rebalance_by_weight};
 use super::reprocess::ActiveBuilds;
 use crate::{
     access::{AccessControl, ApiCaller},
@@ -74,6 +76,7 @@ impl RingAdminService {
     ) -> Result<JoinTokenDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         self.check_joinable()?;
+        self.check_recovery_finished()?;
         let lifetime_ms = u64::from(token.expires_hours.unwrap_or(TOKEN_HOURS)) * HOUR_MS;
         let created = self
             .metadata
@@ -86,6 +89,22 @@ impl RingAdminService {
             expires: api_time(token.expires),
             token: format!("{}.{}", secret.expose(), fingerprint(&self.credentials)),
         })
+    }
+
+    /// Fails while a recovered partition uses the files of an ancestor. On another node, the ancestor would delete them.
+    fn check_recovery_finished(&self) -> Result<(), ApiError> {
+        let view = self.metadata.view();
+        let is_unfinished = |group| {
+            self.partitions
+                .ownership(group)
+                .is_ok_and(|it| it.is_new_child())
+                && view.split().is_none_or(|it| it.child != group)
+        };
+        if view.nodes().len() == 1 && self.partitions.hosted().into_iter().any(is_unfinished) {
+            let message = "a recovered partition is still rewriting its archive files; add nodes once `ringtail archive ls --paths` works";
+            return Err(ApiError::new(ErrorKind::Conflict, message));
+        }
+        Ok(())
     }
 
     /// Fails if a member has a wildcard peer address, because a new node could not connect to it.

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use futures::{Stream, stream};
 use ringtail_history::EventPosition;
 use ringtail_membership::NodeLifecycle;
-use ringtail_metadata::{MetadataView, Scope};
+use ringtail_metadata::{MetadataError, MetadataView, Scope};
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_proto::{GroupId, NodeId, SiteId, wire::v1};
@@ -31,7 +31,7 @@ use tokio::{
 };
 
 use self::{
-    active::{ActiveSubscription, SubscriptionPermit},
+    active::{ActiveSubscription, Followers, SubscriptionPermit},
     batches::{StreamRequest, SubscriptionBatch},
     cursor::SubscriptionCursor,
     follower::GroupFollower,
@@ -113,47 +113,19 @@ impl SubscriptionService {
             .access
             .shares
             .acquire(SharedResource::Subscriptions, caller, site)?;
-        let groups = self.groups(site);
-        let cursor = match &request.from {
+        let mut cursor = match &request.from {
             StartPosition::First | StartPosition::Now => SubscriptionCursor::new(site),
             StartPosition::Cursor(bytes) => SubscriptionCursor::decode(bytes, site)?,
         };
-        let (sender, batches) = mpsc::channel(QUEUED_BATCHES_MAX);
-        let waits_for_all = matches!(request.from, StartPosition::Now);
-        let is_started = watch::Sender::new(!waits_for_all);
-        let mut followers = JoinSet::new();
-        for group in &groups {
-            let after = match (cursor.after(*group), &request.from) {
-                (None, StartPosition::Now) => None,
-                (after, _) => Some(after.unwrap_or_default()),
-            };
-            let follower = GroupFollower {
-                subscriptions: self.clone(),
-                request: StreamRequest {
-                    group: *group,
-                    site,
-                    includes_uncounted: request.includes_uncounted,
-                    shows_counting: request.shows_counting,
-                },
-                after,
-                last_progress: Instant::now(),
-                is_started: is_started.subscribe(),
-                sender: sender.clone(),
-            };
-            followers.spawn(follower.run());
-        }
         let subscription = ActiveSubscription {
-            access: self.access.clone(),
+            followers: self.start_followers(&request, site, &mut cursor)?,
+            subscriptions: self.clone(),
+            request,
             caller: caller.clone(),
             site,
-            health: Arc::clone(&self.health),
-            batches,
             cursor,
-            is_started,
-            pending_groups: if waits_for_all { groups.len() } else { 0 },
             has_failed: false,
             responded: Instant::now(),
-            _followers: followers,
             _permit: SubscriptionPermit::new(permit),
         };
         Ok(stream::unfold(subscription, |mut subscription| async {
@@ -171,15 +143,60 @@ impl SubscriptionService {
         age.is_none_or(|age| age >= CONTACT_AGE_MAX)
     }
 
-    fn groups(&self, site: Option<SiteId>) -> Vec<GroupId> {
-        match site {
-            Some(site) => vec![self.partitions.slots().group_of(site)],
-            None => {
-                let placement = self.metadata_view.placement();
-                let groups = placement.keys().copied();
-                groups.filter(|group| *group != GroupId(0)).collect()
+    /// Starts a follower for each group that the subscription needs now.
+    fn start_followers(
+        &self,
+        request: &SubscriptionRequest,
+        site: Option<SiteId>,
+        cursor: &mut SubscriptionCursor,
+    ) -> Result<Followers, ApiError> {
+        let cluster = self
+            .metadata_view
+            .cluster()
+            .ok_or(MetadataError::NotInitialised)?;
+        let groups = site.map_or_else(
+            || (1..=cluster.groups).map(GroupId).collect(),
+            |site| vec![cluster.slots.group_of(site)],
+        );
+        let (lineage, (sender, batches)) =
+            (&cluster.growth.lineage, mpsc::channel(QUEUED_BATCHES_MAX));
+        let start = (!matches!(request.from, StartPosition::Now)).then(EventPosition::default);
+        let (is_started, mut tasks, mut pending_groups) =
+            (watch::Sender::new(false), JoinSet::new(), 0);
+        for group in groups {
+            // A child's log begins with that of its parent, which stops a stream at a split that the subscriber does not know.
+            let after = lineage
+                .up_from(group)
+                .find_map(|it| cursor.after(it))
+                .or(start);
+            match after {
+                Some(after) => _ = cursor.advance(group, after),
+                None => pending_groups += 1,
             }
+            let follower = GroupFollower {
+                subscriptions: self.clone(),
+                request: StreamRequest {
+                    group,
+                    splits: lineage.children(group).count() as u32,
+                    site,
+                    includes_uncounted: request.includes_uncounted,
+                    shows_counting: request.shows_counting,
+                },
+                after,
+                last_progress: Instant::now(),
+                is_started: is_started.subscribe(),
+                sender: sender.clone(),
+            };
+            tasks.spawn(follower.run());
         }
+        is_started.send_replace(pending_groups == 0);
+        Ok(Followers {
+            partition_count: cluster.groups,
+            batches,
+            is_started,
+            pending_groups,
+            _tasks: tasks,
+        })
     }
 }
 

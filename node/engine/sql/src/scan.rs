@@ -225,7 +225,16 @@ impl GroupScan {
 
     fn manifest(&self) -> Result<ArchiveManifest> {
         let manifest = self.ring().partitions.archive_manifest(self.group);
+        self.check_sites()?;
         manifest.map_err(unavailable)
+    }
+
+    /// Fails if one of the sites has left the group, whose archive and log then lack its events.
+    fn check_sites(&self) -> Result<()> {
+        self.ring()
+            .partitions
+            .check_sites(self.group, self.sites.keys().copied())
+            .map_err(unavailable)
     }
 
     /// Returns false if the object has none of the scan's sites and days.

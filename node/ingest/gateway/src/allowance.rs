@@ -25,6 +25,8 @@ pub struct MonthlyAllowance {
     /// The tenant's limit of events per month.
     pub events_max: u64,
     remaining: AtomicI64,
+    /// The value of `remaining` when the last count began.
+    remaining_before_count: AtomicI64,
     counted_at_ms: AtomicI64,
     /// Events are dropped before this time.
     exhausted_until_ms: AtomicI64,
@@ -40,6 +42,7 @@ impl MonthlyAllowance {
             tenant,
             events_max,
             remaining: AtomicI64::new(0),
+            remaining_before_count: AtomicI64::new(0),
             counted_at_ms: AtomicI64::new(i64::MIN),
             exhausted_until_ms: AtomicI64::new(i64::MIN),
             is_count_requested: AtomicBool::new(false),
@@ -47,11 +50,35 @@ impl MonthlyAllowance {
         }
     }
 
+    /// Returns true if this node has used its part and still accepts events. A count is then urgent.
+    pub fn is_spent(&self, now: UnixMillis) -> bool {
+        self.is_open(now) && self.remaining.load(Relaxed) <= 0
+    }
+
+    /// Begins a count. Returns false if none is due, because the request was made during the previous count.
+    pub fn begin_count(&self, now: UnixMillis) -> bool {
+        self.remaining_before_count
+            .store(self.remaining.load(Relaxed), Relaxed);
+        self.is_count_due(now)
+    }
+
+    fn is_open(&self, now: UnixMillis) -> bool {
+        now.0 >= self.exhausted_until_ms.load(Relaxed)
+    }
+
+    fn is_count_due(&self, now: UnixMillis) -> bool {
+        self.is_spent(now)
+            || now.0.saturating_sub(self.counted_at_ms.load(Relaxed)) > COUNT_AGE_MS_MAX
+    }
+
     /// Records that the tenant has `events` in the month that ends at `month_end`, in a ring of `nodes` nodes.
     pub fn record_count(&self, events: u64, month_end: UnixMillis, nodes: usize, now: UnixMillis) {
         let left = self.events_max.saturating_sub(events);
         let share = left / (2 * nodes.max(1) as u64);
-        self.remaining.store(share.cast_signed(), Relaxed);
+        // The count may have missed the events that were accepted while it ran, so they are taken from the new part.
+        let before = self.remaining_before_count.load(Relaxed);
+        self.remaining
+            .fetch_add(share.cast_signed().wrapping_sub(before), Relaxed);
         self.counted_at_ms.store(now.0, Relaxed);
         let until = if left == 0 { month_end.0 } else { i64::MIN };
         self.exhausted_until_ms.store(until, Relaxed);
@@ -80,12 +107,9 @@ impl CountRequests {
     /// Takes one event from an allowance, and requests a count if one is due. Returns false if the month's events are
     /// used up.
     pub(crate) fn admit(&self, allowance: &Arc<MonthlyAllowance>, now: UnixMillis) -> bool {
-        let is_open = now.0 >= allowance.exhausted_until_ms.load(Relaxed);
-        let is_spent = is_open && allowance.remaining.fetch_sub(1, Relaxed) <= 1;
-        let age_ms = now.0.saturating_sub(allowance.counted_at_ms.load(Relaxed));
-        if (is_spent || age_ms > COUNT_AGE_MS_MAX)
-            && !allowance.is_count_requested.swap(true, Relaxed)
-        {
+        let is_open = allowance.is_open(now);
+        allowance.remaining.fetch_sub(i64::from(is_open), Relaxed);
+        if allowance.is_count_due(now) && !allowance.is_count_requested.swap(true, Relaxed) {
             self.queue.lock().push(Arc::clone(allowance));
             self.added.notify_one();
         }
@@ -129,6 +153,7 @@ mod tests {
         for _ in 0..110_000 {
             events += u64::from(requests.admit(&allowance, now));
             for allowance in requests.take() {
+                assert!(allowance.begin_count(now));
                 allowance.record_count(events, month_end, 3, now);
                 counts += 1;
             }
@@ -137,6 +162,19 @@ mod tests {
         assert!(counts < 100, "{counts}");
         assert!(requests.admit(&allowance, month_end));
         assert_eq!(requests.take().len(), 1);
+    }
+
+    #[test]
+    fn events_during_a_count_cause_another_only_if_they_use_up_the_new_part() {
+        for (events, is_due) in [(49, false), (50, true)] {
+            let (requests, now) = (CountRequests::default(), UnixMillis(0));
+            let allowance = Arc::new(MonthlyAllowance::new(Tenant::Team(1), 100));
+            assert!(allowance.begin_count(now));
+            assert!((0..events).all(|_| requests.admit(&allowance, now)));
+            allowance.record_count(0, UnixMillis(i64::MAX), 1, now);
+            assert_eq!(requests.take().len(), 1);
+            assert_eq!(allowance.begin_count(now), is_due, "{events}");
+        }
     }
 
     #[test]

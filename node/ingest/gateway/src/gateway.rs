@@ -304,10 +304,9 @@ impl Gateway {
         address: IpAddr,
         events: usize,
     ) -> Result<(), CollectError> {
-        let now = self.enricher.clock.now();
         let count = u32::try_from(events).unwrap_or(u32::MAX);
         let bucket = self.addresses.of_address(address, &[]);
-        let taken = bucket.take(self.settings().address_rate, now, count);
+        let taken = bucket.take(self.settings().address_rate, &*self.enricher.clock, count);
         taken.map_err(|retry_after_ms| self.rate_limited("address", events, retry_after_ms))
     }
 
@@ -316,11 +315,10 @@ impl Gateway {
         site: &SiteRules,
         events: usize,
     ) -> Result<(), CollectError> {
-        let now = self.enricher.clock.now();
         let count = u32::try_from(events).unwrap_or(u32::MAX);
         let rate = site.events_per_second.map(Rate::per_second);
         let rate = rate.unwrap_or(self.settings().site_rate);
-        let taken = site.rate.take(rate, now, count);
+        let taken = site.rate.take(rate, &*self.enricher.clock, count);
         taken.map_err(|retry_after_ms| self.rate_limited("site", events, retry_after_ms))
     }
 

@@ -8,7 +8,7 @@ use std::{
     },
 };
 
-use ringtail_proto::UnixMillis;
+use ringtail_runtime::Clock;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -44,7 +44,7 @@ impl Rate {
 
 /// One rate limiter: the generic cell rate algorithm in a single atomic integer.
 ///
-/// The integer is the time at which the bucket will be full again.
+/// The integer is the monotonic time at which the bucket will be full again.
 #[derive(Debug, Default)]
 pub struct RateBucket(AtomicI64);
 
@@ -56,16 +56,21 @@ impl RateBucket {
     /// # Errors
     ///
     /// Fails if the rate is exceeded.
-    pub fn take(&self, rate: Rate, now: UnixMillis, count: u32) -> Result<(), u32> {
+    pub fn take(&self, rate: Rate, clock: &dyn Clock, count: u32) -> Result<(), u32> {
         if rate.events == 0 || count == 0 {
             return Ok(());
         }
-        let now_ns = now.0.saturating_mul(NANOS_PER_MILLI);
         let interval_ns = rate.interval_ns();
         let burst_ns = interval_ns.saturating_mul(i64::from(rate.burst_events.max(1)));
         let cost_ns = interval_ns.saturating_mul(i64::from(count));
         let mut full_at = self.0.load(Ordering::Relaxed);
         loop {
+            // The clock is read after the bucket. A thread that was paused with an earlier reading would otherwise mistake
+            // the later times of other threads for a debt.
+            let now_ns = clock
+                .monotonic_ms()
+                .cast_signed()
+                .saturating_mul(NANOS_PER_MILLI);
             let from = full_at.max(now_ns);
             let excess_ns = (from - now_ns).saturating_add(cost_ns.min(burst_ns)) - burst_ns;
             if excess_ns > 0 {
@@ -145,6 +150,11 @@ impl BucketTable {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use ringtail_proto::UnixMillis;
+    use ringtail_runtime::FixedClock;
+
     use super::*;
 
     const RATE: Rate = Rate {
@@ -153,39 +163,70 @@ mod tests {
         burst_events: 20,
     };
 
+    fn clock() -> FixedClock {
+        FixedClock::new(UnixMillis(1_000_000_000))
+    }
+
     #[test]
     fn burst_is_accepted_and_further_events_must_wait() {
-        let bucket = RateBucket::default();
-        let now = UnixMillis(1_000_000);
+        let (bucket, clock) = (RateBucket::default(), clock());
         for _ in 0..20 {
-            assert_eq!(bucket.take(RATE, now, 1), Ok(()));
+            assert_eq!(bucket.take(RATE, &clock, 1), Ok(()));
         }
-        let wait_ms = bucket.take(RATE, now, 1).unwrap_err();
-        assert_eq!(wait_ms, 101);
-        assert_eq!(
-            bucket.take(RATE, UnixMillis(now.0 + i64::from(wait_ms)), 1),
-            Ok(())
-        );
-        assert!(
-            bucket
-                .take(RATE, UnixMillis(now.0 + i64::from(wait_ms)), 1)
-                .is_err()
-        );
+        assert_eq!(bucket.take(RATE, &clock, 1), Err(101));
+        clock.advance(Duration::from_millis(101));
+        assert_eq!(bucket.take(RATE, &clock, 1), Ok(()));
+        assert!(bucket.take(RATE, &clock, 1).is_err());
     }
 
     #[test]
     fn batch_larger_than_the_burst_is_accepted_once_and_delays_the_next() {
-        let bucket = RateBucket::default();
-        assert_eq!(bucket.take(RATE, UnixMillis(0), 100), Ok(()));
-        assert!(bucket.take(RATE, UnixMillis(7_000), 20).is_err());
-        assert_eq!(bucket.take(RATE, UnixMillis(10_000), 20), Ok(()));
+        let (bucket, clock) = (RateBucket::default(), clock());
+        assert_eq!(bucket.take(RATE, &clock, 100), Ok(()));
+        clock.advance(Duration::from_secs(7));
+        assert!(bucket.take(RATE, &clock, 20).is_err());
+        clock.advance(Duration::from_secs(3));
+        assert_eq!(bucket.take(RATE, &clock, 20), Ok(()));
+    }
+
+    #[test]
+    fn setting_the_clock_back_rejects_nothing() {
+        let (bucket, clock) = (RateBucket::default(), clock());
+        assert_eq!(bucket.take(RATE, &clock, 1), Ok(()));
+        clock.set(UnixMillis(0));
+        assert_eq!(bucket.take(RATE, &clock, 19), Ok(()));
+    }
+
+    #[test]
+    fn a_pause_after_reading_the_clock_rejects_nothing() {
+        /// After the first reading, a minute passes and another request uses the bucket.
+        struct PausingClock(FixedClock, RateBucket);
+
+        impl Clock for PausingClock {
+            fn now(&self) -> UnixMillis {
+                self.0.now()
+            }
+
+            fn elapsed(&self) -> Duration {
+                let reading = self.0.elapsed();
+                if reading.is_zero() {
+                    self.0.advance(Duration::from_secs(60));
+                    self.1.take(RATE, &self.0, 1).unwrap();
+                }
+                reading
+            }
+        }
+
+        let clock = PausingClock(clock(), RateBucket::default());
+        assert_eq!(clock.1.take(RATE, &clock, 19), Ok(()));
+        assert_eq!(clock.1.take(RATE, &clock, 1), Err(101));
     }
 
     #[test]
     fn zero_rate_never_rejects() {
         let bucket = RateBucket::default();
         let rate = Rate { events: 0, ..RATE };
-        assert!((0..1_000).all(|_| bucket.take(rate, UnixMillis(0), 1_000).is_ok()));
+        assert!((0..1_000).all(|_| bucket.take(rate, &clock(), 1_000).is_ok()));
     }
 
     #[test]
@@ -194,7 +235,7 @@ mod tests {
         let take = |text: &str| {
             buckets
                 .of_address(text.parse().unwrap(), &[])
-                .take(RATE, UnixMillis(0), 20)
+                .take(RATE, &clock(), 20)
                 .is_ok()
         };
         assert!(take("192.0.2.1"));

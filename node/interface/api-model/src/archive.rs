@@ -11,6 +11,9 @@ pub struct ArchiveDocument {
     pub location: Option<String>,
     /// Whether the archive is reachable.
     pub is_reached: bool,
+    /// Whether a split is under way, during which the files of two groups can hold the same rows.
+    #[serde(default)]
+    pub has_repeated_rows: bool,
     /// The archive of each group.
     pub groups: Vec<GroupArchiveDocument>,
 }

@@ -27,6 +27,7 @@ mod imported_totals;
 mod imports;
 mod keys;
 mod overview;
+mod partitions;
 mod policy;
 mod quotas;
 mod rates;
@@ -44,8 +45,9 @@ mod teams;
 pub use self::{
     accounts::*, alerts::*, analyses::*, archive::*, catalog::*, collect::*, common::*,
     data_api::*, erasures::*, events::*, forecast::*, guests::*, holdings::*, imported_totals::*,
-    imports::*, keys::*, overview::*, policy::*, quotas::*, rates::*, records::*, repair::*,
-    reports::*, reprocess::*, ring::*, routes::*, sites::*, sources::*, status::*, teams::*,
+    imports::*, keys::*, overview::*, partitions::*, policy::*, quotas::*, rates::*, records::*,
+    repair::*, reports::*, reprocess::*, ring::*, routes::*, sites::*, sources::*, status::*,
+    teams::*,
 };
 
 /// The OpenAPI document of the HTTP API.

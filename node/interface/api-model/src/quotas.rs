@@ -19,7 +19,7 @@ pub struct QuotaLimits {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub events_per_second: Option<u32>,
     /// Counted events per calendar month of the site; unlimited by default. Further events are dropped as `over_quota`,
-    /// and imports are rejected. A node that receives few of the site's events can take a minute to notice.
+    /// and imports are rejected. A node that receives few of the site's events can take a few minutes to notice.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub events_per_month: Option<u64>,
     /// The longest retention that the site can have; unlimited by default. Older events are deleted.

@@ -670,6 +670,10 @@ routes! {
         GetRing: GET "/api/v1/ring", AdminGlobal { json::<RingDocument>(200) }
         /// Sets the number of replicas.
         ChangeRing: PATCH "/api/v1/ring", AdminGlobal { body::<RingChange>(), json::<RingSettingsDocument>(200) }
+        /// Returns the number of partitions, and the split that is under way.
+        GetPartitions: GET "/api/v1/ring/partitions", AdminGlobal { json::<PartitionsDocument>(200) }
+        /// Requests more partitions. The ring splits them in the background, one at a time.
+        ChangePartitions: PATCH "/api/v1/ring/partitions", AdminGlobal { body::<PartitionsChange>(), json::<PartitionsDocument>(200) }
         /// Returns a hash of every site's state on this node. This reads all sites, so use it only for checks.
         GetStateHashes: GET "/api/v1/ring/hashes", AdminGlobal { json::<StateHashesDocument>(200) }
         /// Starts to check the files of all nodes and to compare the replicas. Damage is then repaired in the background.

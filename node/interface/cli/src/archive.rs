@@ -76,6 +76,11 @@ async fn list(client: &Client, output: Output, paths: bool) -> Result<(), ExitEr
     }
     let groups = archive.body.groups.iter();
     let objects: Vec<_> = groups.flat_map(|group| &group.objects).collect();
+    if paths && archive.body.has_repeated_rows {
+        return Err(ExitError::failure(
+            "some events are in two files until the current split has ended; see `ringtail partitions`",
+        ));
+    }
     if paths {
         let location = archive.body.location.as_deref().unwrap_or_default();
         let location = location.split('?').next().unwrap_or_default();

@@ -15,8 +15,8 @@ use super::{
     client::{Client, LocalNode, server_address},
     dashboard, erase, event, export, forecast, goal, import, key, member,
     output::Output,
-    probe, query, quota, rates, record, reprocess, ring, site, source, status, subscribe, token,
-    user, verify,
+    partitions, probe, query, quota, rates, record, reprocess, ring, site, source, status,
+    subscribe, token, user, verify,
 };
 use crate::exit::ExitError;
 
@@ -90,6 +90,8 @@ pub enum ClientCommand {
     Rebalance(RemoteArguments<ring::RebalanceArguments>),
     /// Set the maximum number of replicas per group.
     Replicas(RemoteArguments<ring::ReplicasArguments>),
+    /// Show or raise the number of partitions.
+    Partitions(RemoteArguments<partitions::PartitionsArguments>),
     /// List, verify, repair and write archive objects.
     Archive(RemoteArguments<archive::ArchiveArguments>),
     /// Back up the running ring; list, verify and delete backups.
@@ -195,6 +197,7 @@ impl ClientCommand {
             Self::Activate(command) => command.run(local, ring::activate),
             Self::Remove(command) => command.run(local, ring::remove),
             Self::Rebalance(command) => command.run(local, ring::rebalance),
+            Self::Partitions(command) => command.run(local, partitions::run),
             Self::Replicas(command) => command.run(local, ring::replicas),
             Self::Archive(command) => command.run(local, archive::run),
             Self::Backup(command) => command.run(local, backup::run),

@@ -26,6 +26,7 @@ mod import;
 mod key;
 mod member;
 mod output;
+mod partitions;
 mod probe;
 mod progress;
 mod query;

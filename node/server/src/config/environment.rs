@@ -179,7 +179,7 @@ mod tests {
         check("RINGTAIL_ZONE", "\"a b\"", &|config| {
             config.zone = "a b".to_owned();
         });
-        check("RINGTAIL_PARTITIONS", "4", &|config| config.partitions = 4);
+        check("RINGTAIL_PARTITIONS", "5", &|config| config.partitions = 5);
         check("RINGTAIL_REQUIRES_DATA", "true", &|config| {
             config.requires_data = true;
         });

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use ringtail_archive::{BackupManifest, BackupStore, GroupBackup, StoreLocation};
-use ringtail_backup::{OldArchives, SurvivingMetadata, SurvivingPartition};
+use ringtail_backup::{OldArchives, SurvivingMetadata, SurvivingNode, SurvivingPartition};
 use ringtail_metadata::{GroupPlacement, METADATA_GROUP};
 use ringtail_proto::{GroupId, NodeId, SiteGeneration};
 use ringtail_router::MergedSpools;
@@ -22,6 +22,8 @@ pub(crate) struct RecoveryPlan {
     pub(super) survivors: BTreeSet<NodeId>,
     pub(super) metadata: SurvivingMetadata,
     pub(super) partitions: BTreeMap<GroupId, PartitionSource>,
+    /// The partitions whose source is an ancestor from before their split.
+    pub(super) inherited: BTreeSet<GroupId>,
     pub(super) archives: OldArchives,
     /// The number of archive files that the partitions list but no archive has.
     pub(super) missing_objects: usize,
@@ -65,12 +67,53 @@ impl RecoveryPlan {
             Some(url) => Some(backups_of_ring(url, survivors.cluster).await?),
             None => None,
         };
-        let (mut partitions, mut missing_objects) = (BTreeMap::new(), 0);
+        let mut backed_up = backup
+            .iter()
+            .flat_map(|(_, manifests)| manifests)
+            .flat_map(|it| &it.groups);
+        if backed_up.any(|it| it.group > metadata.view.partition_count()) {
+            return Err(ExitError::damaged(
+                "a backup has a split that the surviving metadata lacks; use `ringtail restore`",
+            ));
+        }
+        let (mut partitions, mut inherited, mut missing_objects) =
+            (BTreeMap::new(), BTreeSet::new(), 0);
         for group in metadata.view.slots().partitions().into_keys() {
             let surviving = SurvivingPartition::find(&nodes, group).await;
-            let surviving = surviving.map_err(ExitError::damaged)?;
-            let source = newest_source(group, surviving, backup.as_ref());
+            let mut surviving = surviving.map_err(ExitError::damaged)?;
+            // The new ring then copies the child again, with the parent's last entries.
+            let parent = metadata
+                .view
+                .switching_split()
+                .filter(|it| it.child == group)
+                .and_then(|it| partitions.get(&it.parent));
+            if let (Some(PartitionSource::Survivor(_)), Some(child)) = (parent, &surviving)
+                && child
+                    .state
+                    .is_unfinished_copy()
+                    .map_err(ExitError::damaged)?
+            {
+                surviving = None;
+            }
+            let mut source = newest_source(group, surviving, backup.as_ref());
+            if matches!(source, PartitionSource::Lost)
+                && parent.is_none()
+                && let Some(found) =
+                    source_before_split(group, &metadata, &nodes, backup.as_ref()).await?
+            {
+                source = found;
+                inherited.insert(group);
+            }
             if let PartitionSource::Survivor(partition) = &source {
+                if partition
+                    .state
+                    .last_child()
+                    .is_some_and(|it| it.0 > metadata.view.partition_count())
+                {
+                    return Err(ExitError::damaged(format!(
+                        "partition {group} has split, but the surviving metadata is older; add another survivor, or use `ringtail restore`"
+                    )));
+                }
                 missing_objects += archives
                     .count_missing(partition)
                     .await
@@ -83,6 +126,7 @@ impl RecoveryPlan {
             survivors: nodes.iter().map(|node| node.id).collect(),
             metadata,
             partitions,
+            inherited,
             archives,
             missing_objects,
             spools: survivors.read_spools()?,
@@ -101,7 +145,8 @@ impl RecoveryPlan {
     pub(super) fn may_lack_entries(&self, group: GroupId) -> bool {
         let placements = self.metadata.view.placement();
         let placement = placements.get(&group);
-        placement.is_none_or(|placement| lost_nodes_had_quorum(placement, &self.survivors))
+        self.inherited.contains(&group)
+            || placement.is_none_or(|placement| lost_nodes_had_quorum(placement, &self.survivors))
     }
 
     pub(super) fn may_lack_metadata(&self) -> bool {
@@ -111,9 +156,14 @@ impl RecoveryPlan {
     /// Returns the active generations of reprocessed sites in the surviving partitions, with their rules.
     pub(super) fn live_generations(&self) -> BTreeMap<SiteGeneration, Bytes> {
         let mut live = BTreeMap::new();
-        for source in self.partitions.values() {
+        for (group, source) in &self.partitions {
             if let PartitionSource::Survivor(partition) = source {
-                live.extend(partition.state.live_generations());
+                let generations = partition.state.live_generations();
+                let is_own = |site: SiteGeneration| {
+                    !self.inherited.contains(group)
+                        || self.metadata.view.group_of(site.site) == *group
+                };
+                live.extend(generations.filter(|(site, _)| is_own(*site)));
             }
         }
         live
@@ -133,6 +183,31 @@ async fn backups_of_ring(
         return Err(ExitError::new(ExitKind::Input, message));
     }
     Ok((store, manifests))
+}
+
+/// Returns the nearest ancestor of a lost group that still has the group's sites, as a source of that group.
+async fn source_before_split(
+    group: GroupId,
+    metadata: &SurvivingMetadata,
+    nodes: &[SurvivingNode],
+    backup: Option<&(BackupStore, Vec<BackupManifest>)>,
+) -> Result<Option<PartitionSource>, ExitError> {
+    let lineage = metadata.view.lineage();
+    for (child, parent) in lineage.up_from(group).zip(lineage.up_from(group).skip(1)) {
+        let surviving = SurvivingPartition::find(nodes, parent)
+            .await
+            .map_err(ExitError::damaged)?;
+        let surviving = surviving.filter(|it| it.state.last_child() < Some(child));
+        // No backup has the child, so all are from before its split.
+        let mut source = newest_source(parent, surviving, backup);
+        match &mut source {
+            PartitionSource::Survivor(partition) => partition.group = group,
+            PartitionSource::Backup(backup) => backup.group.group = group.0,
+            PartitionSource::Lost => continue,
+        }
+        return Ok(Some(source));
+    }
+    Ok(None)
 }
 
 fn newest_source(

@@ -131,7 +131,8 @@ fn warnings(plan: &RecoveryPlan, lost_nodes: &[NodeId]) -> Vec<String> {
     }
     if plan.missing_objects > 0 {
         warnings.push(format!(
-            "{} archive files are missing. The new node recreates them if it can; check with `ringtail archive verify`.",
+            "{} archive files are missing. The new node recreates them if it can; check with `ringtail archive verify`. \
+             Reports of a sealed month fail without its files. If the old ring had a bucket, pass it with --old-archive.",
             plan.missing_objects
         ));
     }

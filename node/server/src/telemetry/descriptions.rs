@@ -351,6 +351,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "Checkpoints forced to satisfy a consistency token.",
     ),
     (
+        "ringtail_quota_delays_total",
+        "Requests that waited because their tenant had exceeded its share of the node's time.",
+    ),
+    (
         "ringtail_quota_rejections_total",
         "Requests rejected because a share or a shared resource was used up, by resource.",
     ),

@@ -66,7 +66,9 @@ impl CoreServices {
             data,
             options: LogOptions {
                 keeps_purged: !archive.is_enabled(),
-                ..config.memory_limit().log_options(config.partitions)
+                ..config
+                    .memory_limit()
+                    .log_options(expected_partitions(config, data))
             },
             peers: &peers,
         };
@@ -165,7 +167,9 @@ async fn open_storage(
     archive: &ArchiveService,
 ) -> Result<(OpenStore, Arc<SegmentLog>), ExitError> {
     let (data, peers) = (opener.data, opener.peers);
-    let options = config.memory_limit().store_options(config.partitions);
+    let options = config
+        .memory_limit()
+        .store_options(expected_partitions(config, data));
     let found = FoundStore::open(data, options.clone())?;
     let view = match &found {
         FoundStore::Open(open) => open.machine.view(),
@@ -222,4 +226,13 @@ impl MetadataDeps for SystemDeps {
         getrandom::fill(&mut bytes).expect("the system's random number generator failed");
         bytes
     }
+}
+
+/// Returns the number of partitions between which the caches are divided. The setting applies only to a new ring.
+fn expected_partitions(config: &Config, data: &DataDirectory) -> u32 {
+    config
+        .partitions
+        .max(ringtail_checkpoint::EmbeddedStore::estimate_partitions(
+            &data.store(),
+        ))
 }

@@ -48,7 +48,7 @@ impl PartitionServices {
             raft: Arc::clone(&core.raft),
             partitions: Arc::clone(&partitions),
             log_factory: Arc::new(move |log| fault.replicated_log(log)),
-            orphaned: OrphanedGroups::all(partitions.slots()),
+            orphaned: OrphanedGroups::all(&partitions.slots()),
             discarded: DiscardedReplicas::default(),
             suspended: SuspendedReplicas::default(),
         });
@@ -88,7 +88,7 @@ async fn open_partitions(
     };
     let (node, metadata_view) = (core.identity.node, core.metadata.view());
     let (hosted, slots) = (
-        metadata_view.hosted_by(node),
+        metadata_view.ready_to_open(node),
         (*metadata_view.slots()).clone(),
     );
     let ring = core.metadata.view();

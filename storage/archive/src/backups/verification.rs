@@ -1,4 +1,6 @@
-//! Verification of every part of a backup.
+//! Verification of the parts of a backup.
+
+use std::collections::HashSet;
 
 use futures::{StreamExt as _, stream};
 use ringtail_runtime::boxed;
@@ -8,6 +10,10 @@ use crate::error::ArchiveError;
 
 /// The number of parts that are read concurrently. Each is held in memory.
 const CONCURRENCY: usize = 4;
+/// The period in which new backups read each of their reused parts once.
+const RECHECK_PERIOD_MS: i64 = 30 * 86_400_000;
+/// The size up to which reused parts are read before they are due. A small backup is therefore always read completely.
+const RECHECK_BYTES_MIN: u64 = 16 << 20;
 
 /// The result of verifying a backup.
 #[derive(Debug, Default)]
@@ -25,36 +31,63 @@ impl BackupStore {
     /// Fails if the manifest cannot be read or the store stays unavailable.
     #[boxed]
     pub async fn verify(&self, name: &str) -> Result<VerifiedBackup, ArchiveError> {
-        self.verify_groups(&self.manifest(name).await?.groups).await
+        let (parts, verified) = self.parts_of(&self.manifest(name).await?.groups).await?;
+        self.verify_parts(parts, verified).await
     }
 
-    /// Reads and verifies every part of these groups, which need not be in a finished backup.
+    /// Verifies the groups of an unfinished backup. Reads the parts that the latest backup lacks, and the others that are due.
     ///
     /// # Errors
-    /// Fails if the store stays unavailable.
+    /// Fails if the store is unavailable.
     #[boxed]
-    pub async fn verify_groups(
+    pub async fn verify_new(
         &self,
         groups: &[GroupBackup],
+        began_ms: i64,
     ) -> Result<VerifiedBackup, ArchiveError> {
-        let mut verified = VerifiedBackup::default();
+        let (mut parts, verified) = self.parts_of(groups).await?;
+        // Without a readable predecessor, every part counts as new.
+        if let Some(name) = self.names().await?.last()
+            && let Ok(previous) = self.manifest(name).await
+            && previous.began_ms <= began_ms
+        {
+            let known: HashSet<BackupPart> = self
+                .parts_of(&previous.groups)
+                .await?
+                .0
+                .into_iter()
+                .collect();
+            let reused = parts.extract_if(.., |part| known.contains(part)).collect();
+            parts.extend(due_parts(reused, previous.began_ms, began_ms));
+        }
+        self.verify_parts(parts, verified).await
+    }
+
+    /// Returns the parts of these groups, and the errors of their listings.
+    async fn parts_of(
+        &self,
+        groups: &[GroupBackup],
+    ) -> Result<(Vec<BackupPart>, VerifiedBackup), ArchiveError> {
+        let (mut parts, mut verified) = (Vec::new(), VerifiedBackup::default());
         for group in groups {
-            let listing = match self.listing(group).await {
-                Ok(listing) => listing,
-                Err(error) => {
-                    verified.record(group.listing, Err(error))?;
-                    continue;
-                }
-            };
-            let parts: Vec<BackupPart> = listing.parts().copied().collect();
-            let reads = stream::iter(parts).map(|part| async move {
-                let read = self.get(&part).await;
-                (part, read.map(drop))
-            });
-            let mut reads = std::pin::pin!(reads.buffer_unordered(CONCURRENCY));
-            while let Some((part, read)) = reads.next().await {
-                verified.record(part, read)?;
+            match self.listing(group).await {
+                Ok(listing) => parts.extend(listing.parts().copied()),
+                Err(error) => verified.record(group.listing, Err(error))?,
             }
+        }
+        Ok((parts, verified))
+    }
+
+    async fn verify_parts(
+        &self,
+        parts: Vec<BackupPart>,
+        mut verified: VerifiedBackup,
+    ) -> Result<VerifiedBackup, ArchiveError> {
+        let reads =
+            stream::iter(parts).map(|part| async move { (part, self.get(&part).await.map(drop)) });
+        let mut reads = std::pin::pin!(reads.buffer_unordered(CONCURRENCY));
+        while let Some((part, read)) = reads.next().await {
+            verified.record(part, read)?;
         }
         Ok(verified)
     }
@@ -99,5 +132,44 @@ impl VerifiedBackup {
             Err(error) => return Err(error),
         }
         Ok(())
+    }
+}
+
+/// Returns the parts that have become due between two backups. A part's hash determines its time within each period, so no state is needed.
+fn due_parts(mut parts: Vec<BackupPart>, previous_ms: i64, now_ms: i64) -> Vec<BackupPart> {
+    let due_after_ms = |part: &BackupPart| {
+        let hash = part
+            .hash
+            .first_chunk()
+            .copied()
+            .map_or(0, i64::from_le_bytes);
+        (hash % RECHECK_PERIOD_MS - previous_ms % RECHECK_PERIOD_MS).rem_euclid(RECHECK_PERIOD_MS)
+    };
+    parts.sort_by_key(due_after_ms);
+    let mut bytes = 0;
+    parts.retain(|part| {
+        bytes += part.bytes;
+        bytes <= RECHECK_BYTES_MIN || due_after_ms(part) < now_ms.saturating_sub(previous_ms)
+    });
+    parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn daily_backups_read_each_reused_part_once_per_period() {
+        let part = |number: u32| BackupPart {
+            bytes: 32 << 20,
+            ..BackupPart::for_bytes(&number.to_le_bytes())
+        };
+        let (parts, mut read) = (Vec::from_iter((0..3_000).map(part)), HashSet::new());
+        for day in 20_007..20_037 {
+            let due = due_parts(parts.clone(), day * 86_400_000, (day + 1) * 86_400_000);
+            assert!(due.len() < 150, "{}", due.len());
+            assert!(due.into_iter().all(|part| read.insert(part)));
+        }
+        assert_eq!(read.len(), parts.len());
     }
 }

@@ -41,10 +41,11 @@ pub(super) struct Bucket {
 }
 
 impl Bucket {
-    pub(super) fn new(options: ArchiveOptions) -> Arc<Self> {
+    /// Creates a bucket. Without a `connection`, the first read makes one.
+    pub(super) fn new(options: ArchiveOptions, connection: Option<Archive>) -> Arc<Self> {
         Arc::new(Self {
             options,
-            connection: OnceCell::new(),
+            connection: OnceCell::new_with(connection),
             outage: Mutex::default(),
         })
     }

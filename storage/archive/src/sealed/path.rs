@@ -20,6 +20,9 @@ pub struct SealedPath {
 }
 
 impl SealedPath {
+    /// The folder that has the folders of all groups.
+    pub const ROOT: &str = "v1/sealed/";
+
     /// Returns the folder of a group's sealed files.
     #[must_use]
     pub fn folder(group: GroupId) -> String {

@@ -15,9 +15,9 @@ use parking_lot::Mutex;
 use ringtail_proto::{GroupId, stored::ArchiveObject};
 
 use super::{SealedPath, bucket::Bucket, cache::ChunkCache};
-use crate::{ArchiveError, ArchiveOptions, archive::path_of};
+use crate::{Archive, ArchiveError, ArchiveOptions, archive::path_of};
 
-/// Reads sealed files for the checkpoint store. It needs no open [`Archive`](crate::Archive), because a node replays its log first.
+/// Reads sealed files for the checkpoint store. It needs no open [`Archive`], because a node replays its log first.
 pub struct SealedReader {
     /// `None` on a node without an archive.
     source: Option<Source>,
@@ -46,7 +46,7 @@ impl SealedReader {
         let source = options.map(|options| match options.location.directory() {
             Some(directory) => Source::Directory(directory.to_owned()),
             None => Source::Bucket(ChunkCache::new(
-                Bucket::new(options.clone()),
+                Bucket::new(options.clone(), None),
                 cache,
                 cache_bytes_max,
             )),
@@ -55,6 +55,20 @@ impl SealedReader {
             source,
             suspects: Mutex::default(),
         })
+    }
+
+    /// Creates a reader for an open archive, whose files are cached in `cache`.
+    #[must_use]
+    pub fn of_archive(archive: Archive, cache: PathBuf, cache_bytes_max: u64) -> Self {
+        let bucket = Bucket::new(archive.options().clone(), Some(archive));
+        Self {
+            source: Some(Source::Bucket(ChunkCache::new(
+                bucket,
+                cache,
+                cache_bytes_max,
+            ))),
+            suspects: Mutex::default(),
+        }
     }
 
     /// Reads a range of a file. `decode` must return `None` unless the bytes match their checksum.

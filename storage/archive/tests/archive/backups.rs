@@ -222,3 +222,30 @@ async fn a_store_without_list_after_write_consistency_is_rejected() {
     store.set_lists_lag(false);
     assert!(backups.verify("1").await.unwrap().errors.is_empty());
 }
+
+#[tokio::test]
+async fn a_new_backup_reads_its_new_parts_and_a_large_reused_part_only_when_it_is_due() {
+    let directory = tempfile::tempdir().unwrap();
+    let location = StoreLocation::parse(&format!("file://{}", directory.path().display())).unwrap();
+    let backups = BackupStore::open_for(location, RING).await.unwrap();
+    let mut rows = back_up(&backups, "1", &["x".repeat(17 << 20).leak()]).await;
+    rows.push(backups.put(&Bytes::from_static(b"new")).await.unwrap().0);
+    for part in &rows {
+        fs::write(directory.path().join(part.path()), "bad").unwrap();
+    }
+    let groups = manifest(
+        &backups,
+        "2",
+        &PartListing {
+            rows,
+            ..PartListing::default()
+        },
+    )
+    .await
+    .groups;
+    // The first backup began at 1, so the last case is that of a clock that was set back.
+    for (began_ms, damaged) in [(2, 1), (31 * 86_400_000, 2), (0, 2)] {
+        let verified = backups.verify_new(&groups, began_ms).await.unwrap();
+        assert_eq!(verified.errors.len(), damaged, "{began_ms}");
+    }
+}

@@ -482,6 +482,35 @@ fn a_plan_merges_neighbors_and_skips_large_objects() {
 }
 
 #[test]
+fn a_day_of_merges_rewrites_each_row_only_a_few_times() {
+    let object = |first: u64, last: u64| {
+        ArchiveObject {
+        path: format!("v1/table=events/group=4/received=2026-11-22/{first:020}-{last:020}-1-0123456789abcdef.parquet").into(),
+        rows: 500 * (last - first + 1),
+        first_index: first,
+        last_index: last,
+        ..ArchiveObject::default()
+    }
+    };
+    let plan = |objects: &[ArchiveObject], day: &str| {
+        MergePlan::new(objects, day.parse().unwrap(), MergeOptions::default()).merges
+    };
+    let (mut objects, mut rewritten) = (Vec::new(), 0);
+    for index in 0..1_000 {
+        objects.push(object(index, index));
+        for merge in plan(&objects, "2026-11-22") {
+            let (first, last) = merge.indexes();
+            objects.retain(|it| !merge.objects.contains(it));
+            objects.push(object(first.0, last.0));
+            rewritten += last.0 - first.0 + 1;
+        }
+        assert!(objects.len() < 32);
+    }
+    assert!(rewritten < 5 * 1_000, "{rewritten}");
+    assert_eq!(plan(&objects, "2026-11-23")[0].objects, objects);
+}
+
+#[test]
 fn a_merged_object_spans_no_entries_of_another_one() {
     let object = |name: &str, first: u64| ArchiveObject {
         path: name

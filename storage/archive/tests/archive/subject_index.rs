@@ -10,8 +10,8 @@ use ringtail_archive::{
 use ringtail_proto::{
     Generation, GroupId, HourStart, LogIndex, SiteId, UnixMillis,
     stored::{
-        EventBatch, SiteCommand, SiteErasure, SiteEvents, StoredEvent, site_command::Change,
-        site_erasure::Stage,
+        EventBatch, ImportMark, SiteCommand, SiteErasure, SiteEvents, StoredEvent,
+        site_command::Change, site_erasure::Stage,
     },
     subject_hash,
 };
@@ -169,4 +169,43 @@ async fn step_of_an_erasure_is_archived_empty() {
         command: empty,
     };
     assert_eq!(replay.next().await.unwrap(), Some(expected));
+}
+
+#[tokio::test]
+async fn an_object_without_imports_or_with_only_another_one_is_skipped() {
+    let long = "b".repeat(200);
+    for (sources, wanted, expected) in [
+        (&[None][..], "a", false),
+        (&[Some("b"), None], "a", false),
+        (&[Some("a"), None], "a", true),
+        (&[Some("a"), Some("b"), Some("c")], "b", true),
+        (&[Some(&*long)], &long, true),
+    ] {
+        let mut builder = ArchiveBuilder::new(GroupId(1));
+        for (slice, source) in (0..).zip(sources) {
+            let import = source.map(|it| ImportMark {
+                source: it.to_owned().into(),
+                first_line: 1,
+                last_line: 1,
+                lines: vec![0],
+                ..ImportMark::default()
+            });
+            let events = SiteEvents {
+                site: SITE.0,
+                events: vec![StoredEvent::default()],
+                import,
+            };
+            builder
+                .events(ENTRY, slice, &EventBatch::default(), &events, &[0])
+                .unwrap();
+        }
+        let built = builder.finish().unwrap().swap_remove(0);
+        let archive = archive_with(&built, built.bytes.to_vec()).await;
+        let keys = [IndexKey::import(subject_hash::import(wanted.as_bytes()))];
+        assert_eq!(
+            archive.may_have_any(&built.object, &keys).await.unwrap(),
+            expected,
+            "{sources:?}"
+        );
+    }
 }

@@ -118,6 +118,11 @@ pub(super) fn largest_keyspace_bytes(engine: &Path) -> io::Result<u64> {
     Ok(largest)
 }
 
+/// Returns the number of keyspaces in a store's directory, or 0 if they cannot be listed.
+pub(super) fn keyspace_count(store: &Path) -> usize {
+    fs::read_dir(store.join(ENGINE).join(ENGINE_KEYSPACES)).map_or(0, Iterator::count)
+}
+
 fn parse_format(marker: &str) -> Option<u32> {
     let format = marker.trim_end().strip_prefix(NAME)?;
     format.trim().parse().ok()

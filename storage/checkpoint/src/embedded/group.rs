@@ -92,6 +92,14 @@ impl GroupStore for EmbeddedGroup {
         Ok(())
     }
 
+    fn disk_bytes(&self) -> u64 {
+        let engine = self.shared.engine.try_read();
+        let keyspace = engine
+            .as_ref()
+            .and_then(|it| it.as_ref()?.find(self.group, self.generation).ok());
+        keyspace.map_or(0, |it| it.disk_space())
+    }
+
     fn check_free_space(&self) -> Result<(), StoreError> {
         if self.group == METADATA {
             return self.shared.check_poison();

@@ -4,7 +4,10 @@
 //! until it is full and every keyspace is flushed. This module forces both: it fills the journal with zeros, flushes
 //! every keyspace, and then fully compacts the keyspaces of the given groups. The engine cannot compact a range of keys.
 
-use std::{thread, time::Duration};
+use std::{
+    thread,
+    time::{Duration, Instant},
+};
 
 use bytes::Bytes;
 use fjall::{
@@ -29,6 +32,18 @@ const FILLER_VALUE_BYTES: usize = 1 << 20;
 const FILLER_VALUES: u32 = 65;
 /// The space for the filler, and as much again for other writes meanwhile.
 const FILLER_BYTES: u64 = 2 * FILLER_VALUES as u64 * FILLER_VALUE_BYTES as u64;
+
+/// The ratio of pause to work. A purge at full speed would delay the requests of all tenants.
+const PAUSE_RATIO: u32 = 3;
+const PAUSE_MAX: Duration = Duration::from_millis(200);
+
+/// Runs one step of a purge, and pauses afterwards.
+fn paced<T>(step: impl FnOnce() -> T) -> T {
+    let started = Instant::now();
+    let outcome = step();
+    thread::sleep(PAUSE_MAX.min(PAUSE_RATIO * started.elapsed()));
+    outcome
+}
 
 impl SharedStoreState {
     /// Returns true if no file still holds a value of these groups that was removed or replaced before the call. Fails before writing
@@ -68,14 +83,16 @@ impl SharedStoreState {
         let filler = filler.map_err(|error| self.fail(error))?;
         let zeros = Bytes::from(vec![0; FILLER_VALUE_BYTES]);
         for _ in 0..FILLER_VALUES {
-            let inserted = filler.insert(FILLER, zeros.clone());
-            inserted
-                .and_then(|()| engine.sync_journal())
-                .map_err(|error| self.fail(error))?;
+            paced(|| {
+                filler
+                    .insert(FILLER, zeros.clone())
+                    .and_then(|()| engine.sync_journal())
+            })
+            .map_err(|error| self.fail(error))?;
         }
         self.trigger_gc(engine, &filler)?;
         for keyspace in &keyspaces {
-            self.flush_keyspace(engine, keyspace)?;
+            paced(|| self.flush_keyspace(engine, keyspace))?;
         }
         self.trigger_gc(engine, &filler)?;
         // An open snapshot keeps the old values alive.
@@ -85,7 +102,7 @@ impl SharedStoreState {
         }
         for keyspace in compacted {
             self.require_above_reserve(keyspace.disk_space())?;
-            let outcome = without_waiting(|| keyspace.major_compact());
+            let outcome = paced(|| without_waiting(|| keyspace.major_compact()));
             // A failed compaction leaves the old tables unchanged.
             outcome.map_err(|error| self.fail_if_full(error))?;
             // The compacted tables are deleted at the engine's next garbage collection.

@@ -162,6 +162,57 @@ fn batch(name: &'static str, bytes: usize) -> GroupBatch {
 }
 
 #[test]
+fn a_large_replacement_bypasses_the_journal_and_later_writes_override_it() {
+    const GROUP: GroupId = GroupId(1);
+    let directory = tempfile::tempdir().unwrap();
+    let options = EmbeddedOptions {
+        memtable_bytes_max: 64 << 10,
+        ..EmbeddedOptions::default()
+    };
+    let store = EmbeddedStore::open(directory.path(), options).unwrap();
+    let key = |number: u32| GroupKey::Group(Bytes::copy_from_slice(&number.to_be_bytes()));
+    let mut expected = Vec::from_iter((0..2_000).map(|number| {
+        (
+            key(number).encode(),
+            Bytes::from(format!("value {number:04}")),
+        )
+    }));
+    let mut replacement = store.replace_group(GROUP).unwrap();
+    for rows in expected.chunks(100) {
+        replacement.put(rows.to_vec()).unwrap();
+    }
+    replacement.finish().unwrap();
+    let journal = fs::read(directory.path().join("engine/0.jnl")).unwrap();
+    let is_in_journal = |value: &[u8]| {
+        journal
+            .windows(value.len())
+            .take(1 << 20)
+            .any(|it| it == value)
+    };
+    assert!(!is_in_journal(b"value 0000") && is_in_journal(b"value 1999"));
+
+    let mut batch = GroupBatch::new();
+    batch.remove(&key(0));
+    batch.put(&key(1), "changed".into());
+    store.group(GROUP).unwrap().commit(batch).unwrap();
+    store.persist().unwrap();
+    expected.splice(..2, [(key(1).encode(), "changed".into())]);
+    drop(store);
+    let store = open(directory.path()).unwrap();
+    let rows = || {
+        store
+            .group(GROUP)
+            .unwrap()
+            .snapshot()
+            .rows_after(None, u64::MAX)
+            .unwrap()
+    };
+    assert_eq!(rows(), expected);
+    assert!(store.purge_removed(&[GROUP]).unwrap());
+    assert_eq!(rows(), expected);
+}
+
+#[test]
 fn purge_deletes_removed_values_from_all_files() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path()).unwrap();

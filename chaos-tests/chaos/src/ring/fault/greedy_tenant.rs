@@ -30,9 +30,9 @@ const PAUSE: Duration = Duration::from_millis(500);
 const REPORT_SENDERS: usize = 16;
 /// The events of one day on the neighbour's site and on the account's busy site.
 const DAY_EVENTS: usize = 100_000;
-/// The number of the neighbour's reports before and during the fault, and the interval between them. They span more than a minute,
-/// so every job with that interval runs during the measurement.
-const SAMPLES: usize = 700;
+/// The number of the neighbour's reports before and during the fault, and the interval between them. They span the jobs that run
+/// once a minute, and the purges of two batches of erasures.
+const SAMPLES: usize = 1_000;
 /// The number of further reports in the minute before the account's erasures begin.
 const EARLY_SAMPLES: usize = 400;
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);

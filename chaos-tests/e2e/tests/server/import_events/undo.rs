@@ -128,3 +128,35 @@ async fn undone_import_is_gone_everywhere_and_can_be_imported_again() {
     assert_eq!(listed("state")[..2], ["finished", "undone"]);
     assert_eq!(site.report("orders gross_revenue", "").await, ["1 7.5"]);
 }
+
+#[tokio::test]
+async fn a_small_import_is_undone_without_rebuilding_the_site() {
+    let (nodes, token) = ring_of_three_with(&[("RINGTAIL_ARCHIVE", "own")]).await;
+    wait_for_latest_features(&nodes[0]).await;
+    let site = ImportSite::add(&nodes[0], &token, "undo.test").await;
+    let mistake = "time,url,visitor\n2024-03-01 09:55,/mistake,a\n2024-04-01 10:00,/other,d\n";
+    for (name, content) in [
+        ("first.csv", FIRST),
+        ("mistake.csv", mistake),
+        ("order.csv", "order,date,total\n1,2024-03-05,5.5"),
+    ] {
+        site.import(name, content);
+        assert!(nodes[0].cli(&["archive", "seal"]).status.success());
+    }
+    for import in &site.json(&["import", "list"])["imports"]
+        .as_array()
+        .unwrap()[..2]
+    {
+        site.json(&["import", "undo", import["id"].as_str().unwrap()]);
+    }
+    for node in &nodes {
+        assert_pages(ImportSite { node, ..site }, &["/both", "/first"]).await;
+        assert_eq!(
+            node.prometheus_value("ringtail_erasure_full_replays_total")
+                .await,
+            0
+        );
+    }
+    assert_eq!(site.report("orders", "").await, ["0"]);
+    assert_eq!(counts(&site.import("mistake.csv", mistake)), [2, 0]);
+}

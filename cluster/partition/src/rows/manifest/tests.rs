@@ -151,3 +151,28 @@ fn damaged_rows_are_rejected() {
     check(object_key(b"a"), b"\x01\xff");
     ringtail_testkit::assert_wording("damaged_manifest_rows", messages.join("\n"));
 }
+
+#[test]
+fn a_folder_spans_the_objects_between_its_own_in_the_log() {
+    let (mut manifest, mut change) = (
+        Manifest::default(),
+        replace(&[], &["mon/a", "tue/b", "mon/c", "tue/d", "wed/e"]),
+    );
+    for (index, object) in (1..).zip(&mut change.added) {
+        (
+            object.table,
+            object.first_index,
+            object.last_index,
+            object.bytes,
+        ) = (1, index, index, index);
+    }
+    let spanned =
+        |manifest: &Manifest| Vec::from_iter(manifest.spanned_by("tue/").map(|it| it.first_index));
+    assert!(manifest.apply(TERM, &change).is_some());
+    assert_eq!(
+        (spanned(&manifest), manifest.object_bytes()),
+        (vec![2, 3, 4], 15)
+    );
+    assert!(manifest.apply(TERM, &replace(&["tue/b"], &[])).is_some());
+    assert_eq!((spanned(&manifest), manifest.object_bytes()), (vec![4], 13));
+}

@@ -145,7 +145,7 @@ impl Throttles {
     ) -> Result<Attempt<'a>, ApiError> {
         let mut attempt = Attempt(Vec::with_capacity(N));
         for (bucket, rate) in buckets {
-            bucket.take(rate, self.clock.now(), 1).map_err(|wait_ms| {
+            bucket.take(rate, &*self.clock, 1).map_err(|wait_ms| {
                 let message = format!(
                     "too many attempts; try again in {} seconds",
                     wait_ms.div_ceil(1_000)

@@ -6,7 +6,7 @@ use ringtail_analytics::{Exclusion, ExclusionFilter, ExclusionSubject};
 use ringtail_archive::{IndexKey, RowView};
 use ringtail_history::{Removal, RemovedRows};
 use ringtail_metadata::{Erasure, ErasureStage, ErasureSubject};
-use ringtail_proto::{Generation, HourStart, SiteId, UnixMillis, subject_hash};
+use ringtail_proto::{Generation, HourStart, SiteId, UnixMillis};
 
 /// Returns the exclusions to add to the site's rules. A site deletion has none.
 pub fn exclusions(erasure: &Erasure) -> Vec<Exclusion> {
@@ -64,7 +64,6 @@ pub(crate) fn removal(erasure: &Erasure) -> Option<Removal> {
     }
     let rows = match &erasure.subject {
         ErasureSubject::Site => RemovedRows::All,
-        ErasureSubject::Imports(sources) => imported_rows(sources.clone(), erasure.generation),
         _ => row_filter(erasure)?,
     };
     Some(Removal {
@@ -75,20 +74,6 @@ pub(crate) fn removal(erasure: &Erasure) -> Option<Removal> {
         rows,
         is_urgent: true,
     })
-}
-
-/// Selects the events of some imports, and the visits of the generations before `first`, which counted them.
-fn imported_rows(sources: Vec<u64>, first: u32) -> RemovedRows {
-    let is_removed = move |row: &RowView<'_>| match row.generation {
-        Some(generation) => generation.0 < first,
-        None => row
-            .import_source
-            .is_some_and(|source| sources.contains(&subject_hash::import(source.as_bytes()))),
-    };
-    RemovedRows::Matching {
-        keys: Arc::default(),
-        predicate: Arc::new(is_removed),
-    }
 }
 
 /// Returns a filter for the subject's rows, or `None` if the exclusions exceed their limit and therefore never applied.
@@ -108,6 +93,9 @@ fn row_filter(erasure: &Erasure) -> Option<RemovedRows> {
         (None, _) => row.visitor.is_some_and(|visitor| {
             let (previous, user) = (row.visitor_previous, row.user_id);
             excluded.contains(visitor, previous, user, row.time)
+                || row
+                    .import_source
+                    .is_some_and(|it| excluded.contains_import(it))
         }),
         // The changed hours are archived again.
         (Some(generation), Some(change)) if generation.0 == change.generation => {
@@ -130,7 +118,7 @@ pub(crate) fn index_keys(site: SiteId, exclusions: &[Exclusion]) -> Vec<IndexKey
             ExclusionSubject::Visitor(visitor) | ExclusionSubject::SharedDevice { visitor, .. } => {
                 keys.push(IndexKey::visitor(site, *visitor))
             }
-            ExclusionSubject::Import(_) => {}
+            ExclusionSubject::Import(source) => keys.push(IndexKey::import(*source)),
             ExclusionSubject::User { id, visitors } => {
                 keys.push(IndexKey::user(site, *id));
                 keys.extend(

@@ -52,8 +52,11 @@ impl FormerGroups {
         };
         let groups = self.deps.partitions.slots().partitions().into_keys();
         let mut former: BTreeSet<GroupId> =
-            groups.filter(|group| !self.is_hosted(*group)).collect();
-        self.cleared.retain(|group| former.contains(group));
+            groups.filter(|group| !self.is_in_use(*group)).collect();
+        // A child may have fetched files of its parent since the last round.
+        let lineage = self.deps.metadata.view().lineage();
+        self.cleared
+            .retain(|group| former.contains(group) && lineage.children(*group).next().is_none());
         self.left_at.retain(|group, _| former.contains(group));
         former.retain(|group| !self.cleared.contains(group));
         if former.is_empty() {
@@ -72,9 +75,17 @@ impl FormerGroups {
         Ok(())
     }
 
-    fn is_hosted(&self, group: GroupId) -> bool {
+    fn is_in_use(&self, group: GroupId) -> bool {
         let desired = self.deps.metadata.view().hosted_by(self.deps.identity.node);
-        desired.contains(&group) || self.deps.partitions.hosted().contains(&group)
+        let (hosted, lineage) = (
+            self.deps.partitions.hosted(),
+            self.deps.metadata.view().lineage(),
+        );
+        // A child uses the files of its parent until it has written its own.
+        let is_shared = lineage.children(group).any(|it| {
+            desired.contains(&it) && !hosted.contains(&it) || self.deps.partitions.is_splitting(it)
+        });
+        desired.contains(&group) || hosted.contains(&group) || is_shared
     }
 
     /// Returns true if the group's move has ended, and every host has all files that were listed at `index`.
@@ -103,7 +114,7 @@ impl FormerGroups {
     async fn delete(&mut self, group: GroupId, archive: &Archive) -> Result<(), ApiError> {
         let orphans = OrphanPlan::find(archive, group, &BTreeMap::new(), u64::MAX).await?;
         for object in &orphans.objects {
-            if self.is_hosted(group) {
+            if self.is_in_use(group) {
                 return Ok(());
             }
             archive.delete(&object.path).await?;

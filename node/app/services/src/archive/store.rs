@@ -285,6 +285,7 @@ impl ArchiveService {
             expired_sites: self.expired_sites.clone(),
             partitions: Arc::clone(&partitions),
         };
+        let connections = peers.clone();
         let sealing = Sealing {
             store: sealed.store,
             policy: Arc::new(MetadataSealing {
@@ -293,7 +294,7 @@ impl ArchiveService {
                 metadata_view: metadata.view(),
                 partitions: Arc::clone(&partitions),
             }),
-            peers: peers.clone(),
+            channels: Arc::new(move |node| connections.channel(node)),
         };
         let options = self.history.clone();
         jobs.spawn("archive", async move {

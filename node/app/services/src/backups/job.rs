@@ -9,6 +9,7 @@ use ringtail_archive::{
 use ringtail_backup::{UploadProgress, UploadTotals, Uploader};
 use ringtail_metadata::{
     Actor, LastBackup, METADATA_GROUP, MetadataCommand, MetadataError, SiteGenerationSet,
+    SplitStage,
 };
 use ringtail_proto::{
     ErrorKind, Feature, GroupId, NodeId,
@@ -30,14 +31,18 @@ const CONCURRENT_GROUPS_MAX: usize = 3;
 /// The maximum number of attempts to upload a group, whose leader may change or fail. A retry skips the parts that are
 /// already uploaded.
 const ATTEMPTS_MAX: u32 = 6;
-/// The maximum number of rounds. A group is uploaded again if the generations of its sites changed during the backup.
+/// The maximum number of rounds. A group is uploaded again if its [`GroupMetadata`] changed during the backup.
 const ROUNDS_MAX: u32 = 5;
 /// The backoff between attempts.
 const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(8));
 
-/// The generation sets of a group's sites.
-type GenerationSets = Vec<Arc<SiteGenerationSet>>;
-
+/// The metadata with which a group's upload must agree.
+#[derive(PartialEq)]
+struct GroupMetadata {
+    generation_sets: Vec<Arc<SiteGenerationSet>>,
+    children: usize,
+    split_stage: Option<SplitStage>,
+}
 /// The manifest of a complete backup, or the parts that failed its verification.
 type Attempt = Result<BackupManifest, Vec<(BackupPart, ArchiveError)>>;
 
@@ -157,7 +162,7 @@ impl BackupJob {
             Some(lost) => self.upload_local_replicas(store, lost).await?,
             None => self.upload_from_leaders(store).await?,
         };
-        let verified = store.verify_groups(&groups).await?;
+        let verified = store.verify_new(&groups, self.tracker.began.0).await?;
         if !verified.errors.is_empty() {
             return Ok(Err(verified.errors));
         }
@@ -179,7 +184,7 @@ impl BackupJob {
             .ok_or(MetadataError::NotInitialised)?;
         self.tracker.expect_groups(cluster.groups as usize + 1);
         let mut due: Vec<GroupId> = (1..=cluster.groups).map(GroupId).collect();
-        let mut stored = BTreeMap::new();
+        let mut stored = BTreeMap::<GroupId, (GroupMetadata, GroupBackup)>::new();
         let mut rounds = 0;
         let metadata = loop {
             let partitions = due.into_iter().map(|group| self.upload_partition(group));
@@ -188,16 +193,20 @@ impl BackupJob {
             // Upload the metadata last, so that it includes every site in the partitions.
             let metadata = self.upload_metadata(store).await?;
             // A generation that is serving now may have been incomplete when its group was uploaded.
-            let is_due = |(group, (generation_sets, _)): (&GroupId, &(GenerationSets, _))| {
-                (self.generation_sets(*group) != *generation_sets).then_some(*group)
+            let is_due = |group: &GroupId| {
+                stored
+                    .get(group)
+                    .is_none_or(|(before, _)| *before != self.group_metadata(*group))
             };
-            due = stored.iter().filter_map(is_due).collect();
+            let count = metadata_view.partition_count();
+            self.tracker.expect_groups(count as usize + 1);
+            due = (1..=count).map(GroupId).filter(is_due).collect();
             if due.is_empty() {
                 break metadata;
             }
             rounds += 1;
             if rounds == ROUNDS_MAX {
-                let message = "site generations keep changing during the backup; try again later";
+                let message = "site generations or partitions keep changing during the backup; try again later";
                 return Err(ApiError::new(ErrorKind::Conflict, message));
             }
         };
@@ -205,13 +214,19 @@ impl BackupJob {
         Ok(std::iter::once(metadata).chain(partitions).collect())
     }
 
-    /// Returns the generation sets of a group's sites from the local metadata.
-    fn generation_sets(&self, group: GroupId) -> GenerationSets {
+    fn group_metadata(&self, group: GroupId) -> GroupMetadata {
         let metadata_view = self.backups.metadata.view();
         let generation_sets = metadata_view.generation_sets().into_iter();
         let of_group = generation_sets
             .filter(|generation_set| metadata_view.group_of(generation_set.site) == group);
-        of_group.collect()
+        GroupMetadata {
+            generation_sets: of_group.collect(),
+            split_stage: metadata_view
+                .split()
+                .filter(|it| it.involves(group))
+                .map(|it| it.stage),
+            children: metadata_view.lineage().children(group).count(),
+        }
     }
 
     async fn upload_metadata(&self, store: &BackupStore) -> Result<GroupBackup, ApiError> {
@@ -227,18 +242,18 @@ impl BackupJob {
         Ok(backup)
     }
 
-    /// Uploads a group, with retries. Also returns the generation sets that its sites had before the upload.
+    /// Uploads a group, with retries. Also returns its metadata from before the upload.
     async fn upload_partition(
         &self,
         group: GroupId,
-    ) -> Result<(GroupId, (GenerationSets, GroupBackup)), ApiError> {
+    ) -> Result<(GroupId, (GroupMetadata, GroupBackup)), ApiError> {
         let mut attempts = 1;
         loop {
-            let generation_sets = self.generation_sets(group);
+            let before = self.group_metadata(group);
             let error = match self.upload_from_leader(group).await {
                 Ok(backup) => {
                     self.tracker.record_done(&backup);
-                    return Ok((group, (generation_sets, backup)));
+                    return Ok((group, (before, backup)));
                 }
                 Err(error) => error,
             };

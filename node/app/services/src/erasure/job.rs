@@ -5,6 +5,7 @@
 //! its data when it returns.
 
 mod coordinator;
+mod former_partitions;
 mod identity;
 mod in_place;
 mod order_copies;
@@ -82,6 +83,8 @@ pub(crate) struct Residue {
     /// The number of consecutive failed attempts to erase people from a site in place.
     failures: Mutex<BTreeMap<SiteId, u32>>,
     schedule: Mutex<PurgeSchedule>,
+    /// The number of partitions in the last purge round.
+    partition_count: Mutex<u32>,
 }
 
 impl Residue {

@@ -6,10 +6,11 @@ use std::{
     time::Duration,
 };
 
-use futures::{StreamExt as _, stream::FuturesUnordered};
+use futures::{FutureExt as _, StreamExt as _, stream::FuturesUnordered};
 use ringtail_api_model::{MemberRole, TeamUsage};
 use ringtail_gateway::{Gateway, MonthlyAllowance};
 use ringtail_proto::{QuotaLimit, Tenant, UnixMillis};
+use tokio::time::Instant;
 
 use super::{
     QuotaService,
@@ -21,6 +22,12 @@ use crate::{access::ApiCaller, error::ApiError};
 const COUNT_DELAY: Duration = Duration::from_millis(250);
 /// The number of tenants that are counted at a time. Each runs one report at a time.
 const CONCURRENT_COUNTS: usize = 8;
+/// The number of further counts that may run if they are urgent.
+const RESERVED_COUNTS: usize = 4;
+/// A count that is not urgent pauses for this multiple of each site's time, so that it does not delay reports.
+const PAUSE_FACTOR: u32 = 19;
+/// The maximum sum of the pauses in one count.
+const PAUSES_MAX: Duration = Duration::from_mins(1);
 
 impl QuotaService {
     /// Returns how much of its monthly limit a team has used.
@@ -36,7 +43,7 @@ impl QuotaService {
             .admit(caller, view.sites_of(Tenant::Team(team)).pop())
             .await?;
         Ok(TeamUsage {
-            events: self.count(tenant, u64::MAX).await?.0,
+            events: self.count(tenant, None).await?.0,
             events_per_month: quota.events_per_month,
             teams: view
                 .teams_of(tenant)
@@ -68,21 +75,31 @@ impl QuotaService {
                     waiting.extend(requested.into_iter().filter(|it| !known.contains(&Arc::as_ptr(it))));
                     next_requests.set(requests());
                 }
-                Some(tenant) = counts.next() => {
-                    busy.remove(&tenant);
+                Some(finished) = counts.next() => {
+                    busy.remove(&finished);
                 }
             }
             for allowance in waiting.extract_if(.., |it| {
-                busy.len() < CONCURRENT_COUNTS && busy.insert(it.tenant)
+                let reserved = if it.is_spent(self.access.now()) {
+                    RESERVED_COUNTS
+                } else {
+                    0
+                };
+                busy.len() < CONCURRENT_COUNTS + reserved && busy.insert((it.tenant, it.events_max))
             }) {
-                counts.push(self.refresh(allowance));
+                // A new limit must not wait for the count of the previous one.
+                let key = (allowance.tenant, allowance.events_max);
+                counts.push(self.refresh(allowance).map(move |()| key));
             }
         }
     }
 
-    async fn refresh(&self, allowance: Arc<MonthlyAllowance>) -> Tenant {
+    async fn refresh(&self, allowance: Arc<MonthlyAllowance>) {
         let tenant = allowance.tenant;
-        match self.count(tenant, allowance.events_max).await {
+        if !allowance.begin_count(self.access.now()) {
+            return;
+        }
+        match self.count(tenant, Some(&allowance)).await {
             Ok((events, end)) => {
                 let nodes = self
                     .access
@@ -96,24 +113,41 @@ impl QuotaService {
             // The tenant's next event requests another count.
             Err(error) => tracing::debug!(?tenant, %error, "cannot count the monthly events"),
         }
-        tenant
     }
 
     /// Returns a tenant's events in the current month of each site, and the earliest end of those months. Fails if a site
-    /// cannot be read, unless the others already have `events_max`.
-    async fn count(&self, tenant: Tenant, events_max: u64) -> Result<(u64, UnixMillis), ApiError> {
+    /// cannot be read, unless the others already reach the limit of `allowance`.
+    async fn count(
+        &self,
+        tenant: Tenant,
+        allowance: Option<&MonthlyAllowance>,
+    ) -> Result<(u64, UnixMillis), ApiError> {
         let view = &self.access.metadata_view;
-        let (mut events, mut end_ms) = (self.events_of_former_sites(tenant), i64::MAX);
-        let mut failure = None;
-        for site in view.sites_sharing_limit(tenant, QuotaLimit::EVENTS_PER_MONTH) {
-            let Some(site) = view.site(site).filter(|site| !view.is_deleted(site.id)) else {
-                continue;
-            };
-            let month = self.current_month(&site.timezone);
-            match self.usage_with_current_team(&site, month).await {
-                Ok(usage) => events += usage.events,
+        let current_sites = || {
+            let sites = view
+                .sites_sharing_limit(tenant, QuotaLimit::EVENTS_PER_MONTH)
+                .into_iter();
+            sites
+                .filter(|site| !view.is_deleted(*site))
+                .filter_map(|site| view.site(site))
+        };
+        let (sites, mut counted, mut end_ms) =
+            (Vec::from_iter(current_sites()), BTreeMap::new(), i64::MAX);
+        let (mut failure, mut pause) = (None, None);
+        for site in &sites {
+            if let Some(pause) = pause
+                && allowance.is_some_and(|it| !it.is_spent(self.access.now()))
+            {
+                tokio::time::sleep(pause).await;
+            }
+            let (month, started) = (self.current_month(&site.timezone), Instant::now());
+            match self.usage_with_current_team(site, month).await {
+                Ok(usage) => _ = counted.insert(site.id, usage.events),
                 Err(error) => failure = Some(error),
             }
+            pause = Some(
+                (started.elapsed() * PAUSE_FACTOR).min(PAUSES_MAX.div_f64(sites.len() as f64)),
+            );
             let end = month
                 .last_of_month()
                 .tomorrow()
@@ -124,8 +158,13 @@ impl QuotaService {
                     .as_millisecond(),
             );
         }
+        // A site that has left during the count is among the former ones now.
+        let events = current_sites()
+            .filter_map(|site| counted.get(&site.id))
+            .sum::<u64>()
+            + self.events_of_former_sites(tenant);
         failure
-            .filter(|_| events < events_max)
+            .filter(|_| allowance.is_none_or(|it| events < it.events_max))
             .map_or(Ok((events, UnixMillis(end_ms))), Err)
     }
 

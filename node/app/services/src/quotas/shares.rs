@@ -1,14 +1,16 @@
 //! Each tenant's share of the resources that all callers of a node compete for.
 
-use std::{collections::HashMap, pin::pin, sync::Arc};
+use std::{collections::HashMap, pin::pin, sync::Arc, thread::available_parallelism};
 
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use ringtail_gateway::{Rate, RateBucket};
 use ringtail_metadata::{ERASURES_MAX, MetadataView};
-use ringtail_proto::{ErrorKind, Quota, QuotaLimit, SiteId, Tenant, UnixMillis};
+use ringtail_proto::{ErrorKind, Quota, QuotaLimit, SiteId, Tenant};
+use ringtail_runtime::Clock;
 use tokio::sync::Notify;
 
+use super::pacing::{Pacer, QueueFull, QueueKey, RequestTurn, WAITING_MAX};
 use crate::{
     access::{ApiCaller, CallerSites},
     error::ApiError,
@@ -107,6 +109,7 @@ pub struct Shares {
     metadata_view: Arc<MetadataView>,
     holdings: Arc<Holdings>,
     changes: Cache<Tenant, Arc<RateBucket>>,
+    pacer: Pacer,
 }
 
 impl Shares {
@@ -115,6 +118,7 @@ impl Shares {
             metadata_view,
             holdings: Arc::default(),
             changes: Cache::new(CHANGING_TENANTS_MAX),
+            pacer: Pacer::new(available_parallelism().map_or(1, usize::from)),
         }
     }
 
@@ -152,12 +156,43 @@ impl Shares {
         self.holdings.wait_for(resource, tenant, share).await
     }
 
+    /// Waits until the caller's tenant is within its share of the node's time. The request is charged until the result is dropped.
+    pub(crate) async fn wait_for_turn(
+        &self,
+        caller: &ApiCaller,
+        site: Option<SiteId>,
+    ) -> Result<Option<RequestTurn>, ApiError> {
+        let (tenant, reports) = self.share(SharedResource::Reports, caller, site);
+        if reports == 0 || caller.sites() == CallerSites::All {
+            return Ok(None);
+        }
+        let weight = (f64::from(reports) / f64::from(Quota::default().reports)).max(1.0);
+        let turn = self
+            .pacer
+            .admit(
+                QueueKey {
+                    tenant,
+                    is_guest: caller.is_guest(),
+                },
+                weight,
+            )
+            .await;
+        turn.map_err(|QueueFull| {
+            count_rejection("delayed requests");
+            let message = format!(
+                "this {} already has {WAITING_MAX} delayed requests; send fewer at a time",
+                tenant.noun()
+            );
+            ApiError::new(ErrorKind::RateLimited, message)
+        })
+    }
+
     /// Counts an administrative change. Fails if the tenant makes them too fast.
     pub(crate) fn count_change(
         &self,
         caller: &ApiCaller,
         site: Option<SiteId>,
-        now: UnixMillis,
+        clock: &dyn Clock,
     ) -> Result<(), ApiError> {
         if caller.sites() == CallerSites::All {
             return Ok(());
@@ -173,7 +208,7 @@ impl Shares {
         let bucket = self
             .changes
             .get_or_insert_with(&tenant, || Ok::<_, ApiError>(Arc::default()))?;
-        bucket.take(rate, now, 1).map_err(|wait_ms| {
+        bucket.take(rate, clock, 1).map_err(|wait_ms| {
             count_rejection("changes");
             let message = format!(
                 "the {} exceeds its quota of {events} changes per minute; retry in {wait_ms} ms",

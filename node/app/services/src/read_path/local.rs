@@ -63,7 +63,7 @@ impl LocalReplicas {
 
     /// Returns a view of a site's serving generation.
     pub async fn view(&self, site: SiteId, freshness: Freshness) -> Result<LocalView, ApiError> {
-        let (group, is_fresh) = self.checked_replica(self.group_of(site), freshness)?;
+        let (group, is_fresh) = self.checked_replica(self.group_of(site), freshness).await?;
         let is_fresh = is_fresh
             & catch_up_for_site(&self.partitions, &group, site, LogIndex(0), freshness).await?;
         let at = self.partitions.view(self.serving(site)).await?;
@@ -84,7 +84,7 @@ impl LocalReplicas {
         merge_policy: MergePolicy,
     ) -> Result<LocalView, ApiError> {
         let site = generation.site;
-        let (group, is_fresh) = self.checked_replica(self.group_of(site), freshness)?;
+        let (group, is_fresh) = self.checked_replica(self.group_of(site), freshness).await?;
         let is_fresh = is_fresh
             & catch_up_for_site(
                 &self.partitions,
@@ -115,18 +115,19 @@ impl LocalReplicas {
     /// Waits until a fresh replica has applied all entries that it knows to be committed, and returns its applied
     /// index.
     pub async fn applied(&self, group: GroupId) -> Result<LogIndex, ApiError> {
-        let (group, _) = self.checked_replica(group, Freshness::Fresh)?;
+        let (group, _) = self.checked_replica(group, Freshness::Fresh).await?;
         catch_up(&group, LogIndex(0)).await?;
         let applied = *group.watch_applied().borrow();
         Ok(applied.map(|position| position.index).unwrap_or_default())
     }
 
     /// Returns the local replica of a group and whether it is fresh. Fails if it does not satisfy `freshness`.
-    fn checked_replica(
+    async fn checked_replica(
         &self,
         group: GroupId,
         freshness: Freshness,
     ) -> Result<(Group, bool), ApiError> {
+        self.partitions.wait_for_switch(group).await;
         let group = self.partitions.group(group)?;
         let contact = group.leader_contact_age();
         let is_fresh = contact.is_some_and(|age| age <= CONTACT_AGE_MAX);
@@ -142,6 +143,7 @@ impl LocalReplicas {
     /// Returns a view of a site that includes all writes acknowledged before this call. Fails unless this node leads
     /// the partition.
     pub(crate) async fn linearizable_view(&self, site: SiteId) -> Result<SiteViewAt, ApiError> {
+        self.partitions.wait_for_switch(self.group_of(site)).await;
         let group = self.group(site)?;
         group.read_index().await.map_err(unavailable)?;
         Ok(self.partitions.view(self.serving(site)).await?)

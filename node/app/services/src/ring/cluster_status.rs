@@ -44,7 +44,13 @@ impl ClusterPoller {
     pub(crate) async fn poll_sites(&self, sites: &[SiteId]) -> ClusterStatus {
         let request = NodeLookRequest {
             sites: sites.iter().map(|site| site.0).collect(),
+            includes_sizes: false,
         };
+        self.poll_with(request).await
+    }
+
+    /// Sends a request to all members concurrently.
+    pub(super) async fn poll_with(&self, request: NodeLookRequest) -> ClusterStatus {
         let nodes = self.metadata.view().nodes();
         let members = nodes.iter().filter(|node| node.is_member());
         let requests =

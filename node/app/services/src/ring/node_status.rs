@@ -57,6 +57,12 @@ impl NodeStatusService {
             archive_backlog: Some(self.archive_backlog(group.id())),
             generations: self.generations(group, request),
             shortened: self.sites_with_expired_events(group.id(), request),
+            events: self.partitions.applied_events(group.id()),
+            disk_bytes: if request.includes_sizes {
+                self.partitions.disk_bytes(group.id())
+            } else {
+                0
+            },
             ..group_status(self.node, group)
         });
         peer::NodeLookReply {

@@ -114,12 +114,19 @@ impl ScrubService {
         let Some(archive) = self.deps.archive.archive() else {
             return Vec::from_iter(self.deps.archive.failure());
         };
-        // The archiver is already fetching these, and the status shows those that it cannot get.
         let missing = partitions.missing_objects(group).unwrap_or_default();
         let lost = self.deps.archive.lost_objects(group);
-        let mut objects = partitions.archive_objects(group).unwrap_or_default();
-        objects.retain(|object| !missing.contains(object) || lost.contains(object));
-        for object in objects {
+        let has_peers = partitions.group(group).is_ok_and(|raft| {
+            let members = raft.members();
+            members.voters.len() + members.learners.len() != 1
+        });
+        for object in partitions.archive_objects(group).unwrap_or_default() {
+            // The archiver fetches an absent object, and the status shows if that fails. After a start, the present objects also count
+            // as missing until the archiver has found them.
+            let may_be_fetched = has_peers && missing.contains(&object) && !lost.contains(&object);
+            if may_be_fetched && !matches!(archive.contains(&object).await, Ok(true)) {
+                continue;
+            }
             if let Err(error) = throttle.run(archive.scrub(&object)).await {
                 // The object may have been merged in the meantime.
                 let manifest = partitions.archive_manifest(group).unwrap_or_default();

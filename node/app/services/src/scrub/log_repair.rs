@@ -1,5 +1,6 @@
 //! The repair of a damaged log. Its entries are checkpointed, archived and purged, after which the segment is not needed.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ringtail_runtime::Backoff;
@@ -31,6 +32,13 @@ pub(super) async fn run(deps: ServiceDeps) {
 async fn purge(deps: &ServiceDeps) -> Result<(), ApiError> {
     // The damage may be in the active segment, which cannot leave the log.
     let _ended = deps.raft.log().end_segment();
-    flush_logs::<ApiError>(&deps.metadata, &deps.store, &deps.partitions, &deps.archive).await?;
+    flush_logs::<ApiError>(
+        &deps.metadata,
+        &deps.store,
+        &deps.partitions,
+        &deps.archive,
+        &BTreeSet::new(),
+    )
+    .await?;
     deps.raft.purge_tails().await.map_err(ApiError::internal)
 }

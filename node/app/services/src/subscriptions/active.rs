@@ -1,9 +1,8 @@
 //! The state of an open subscription.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use ringtail_api_model::MemberRole;
-use ringtail_membership::NodeLifecycle;
 use ringtail_proto::{ErrorKind, SiteId, wire::v1};
 use tokio::{
     sync::{mpsc, watch},
@@ -12,7 +11,8 @@ use tokio::{
 };
 
 use super::{
-    AccessControl, ApiCaller, POLL_INTERVAL, cursor::SubscriptionCursor, follower::FollowerMessage,
+    ApiCaller, POLL_INTERVAL, SubscriptionRequest, SubscriptionService, cursor::SubscriptionCursor,
+    follower::FollowerMessage,
 };
 use crate::{error::ApiError, quotas::SharePermit};
 
@@ -37,22 +37,28 @@ impl Drop for SubscriptionPermit {
     }
 }
 
-/// An open subscription.
-pub(super) struct ActiveSubscription {
-    pub(super) access: AccessControl,
-    pub(super) caller: ApiCaller,
-    pub(super) site: Option<SiteId>,
-    pub(super) health: Arc<NodeLifecycle>,
+/// The tasks that follow the groups of a subscription. They are replaced after a split.
+pub(super) struct Followers {
+    pub(super) partition_count: u32,
     pub(super) batches: mpsc::Receiver<FollowerMessage>,
-    pub(super) cursor: SubscriptionCursor,
     /// Becomes `true` once every group's position is known. A cursor that lacked a group would resume from that group's
     /// first event.
     pub(super) is_started: watch::Sender<bool>,
     /// The number of groups that must report their position before events are sent.
     pub(super) pending_groups: usize,
+    pub(super) _tasks: JoinSet<()>,
+}
+
+/// An open subscription.
+pub(super) struct ActiveSubscription {
+    pub(super) subscriptions: SubscriptionService,
+    pub(super) request: SubscriptionRequest,
+    pub(super) caller: ApiCaller,
+    pub(super) site: Option<SiteId>,
+    pub(super) followers: Followers,
+    pub(super) cursor: SubscriptionCursor,
     pub(super) has_failed: bool,
     pub(super) responded: Instant,
-    pub(super) _followers: JoinSet<()>,
     pub(super) _permit: SubscriptionPermit,
 }
 
@@ -64,7 +70,7 @@ impl ActiveSubscription {
         }
         loop {
             // An open stream would delay the node's shutdown.
-            if !self.health.is_ready() {
+            if !self.subscriptions.health.is_ready() {
                 return None;
             }
             let message = self.receive().await;
@@ -82,7 +88,12 @@ impl ActiveSubscription {
 
     /// Waits briefly for the next batch and returns its events.
     async fn receive(&mut self) -> Result<Option<Vec<v1::SubscribedEvent>>, ApiError> {
-        let message = timeout(POLL_INTERVAL, self.batches.recv()).await;
+        if self.subscriptions.metadata_view.partition_count() != self.followers.partition_count {
+            self.followers =
+                self.subscriptions
+                    .start_followers(&self.request, self.site, &mut self.cursor)?;
+        }
+        let message = timeout(POLL_INTERVAL, self.followers.batches.recv()).await;
         self.check_caller().await?;
         match message {
             Err(_elapsed) => Ok(None),
@@ -102,21 +113,25 @@ impl ActiveSubscription {
     /// Counts the groups that have reported a position. Returns `true` once all have.
     fn record_position(&mut self, is_new: bool) -> bool {
         if is_new {
-            self.pending_groups = self.pending_groups.saturating_sub(1);
+            self.followers.pending_groups = self.followers.pending_groups.saturating_sub(1);
         }
-        let has_all_positions = self.pending_groups == 0;
+        let has_all_positions = self.followers.pending_groups == 0;
         if has_all_positions {
-            self.is_started.send_replace(true);
+            self.followers.is_started.send_replace(true);
         }
         has_all_positions
     }
 
     /// Fails if the caller has lost access or the site was deleted.
     async fn check_caller(&self) -> Result<(), ApiError> {
-        self.access
+        self.subscriptions
+            .access
             .revalidate_stream(&self.caller, self.site, MemberRole::Editor)
             .await?;
-        if self.site.is_none_or(|site| self.access.site_exists(site)) {
+        if self
+            .site
+            .is_none_or(|site| self.subscriptions.access.site_exists(site))
+        {
             Ok(())
         } else {
             Err(ApiError::new(ErrorKind::NotFound, "the site was deleted"))
@@ -125,7 +140,7 @@ impl ActiveSubscription {
 
     /// Returns `true` if a heartbeat is due. Sending one is the only way to detect a subscriber that is gone.
     fn is_heartbeat_due(&self) -> bool {
-        self.pending_groups == 0 && self.responded.elapsed() >= HEARTBEAT_INTERVAL
+        self.followers.pending_groups == 0 && self.responded.elapsed() >= HEARTBEAT_INTERVAL
     }
 
     fn respond(&mut self, events: Vec<v1::SubscribedEvent>) -> v1::SubscribeResponse {

@@ -7,6 +7,7 @@ use ringtail_history::{
     EventPosition, EventStream, HistoryError, StreamItem, StreamSlice, StreamSource,
 };
 use ringtail_metadata::MetadataView;
+use ringtail_partition::{Ownership, PartitionError, Partitions};
 use ringtail_proto::{DropReason, GroupId, SiteId, Verdict, wire::v1};
 use tokio::time::Instant;
 
@@ -23,12 +24,24 @@ pub(super) const BATCH_WAIT_MAX: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct StreamRequest {
     pub(super) group: GroupId,
+    /// The number of the group's splits that the subscriber knows.
+    pub(super) splits: u32,
     /// The site, or `None` for all sites of the group.
     pub(super) site: Option<SiteId>,
     /// Whether events that were not counted are included.
     pub(super) includes_uncounted: bool,
     /// Whether each event also shows how reports count it.
     pub(super) shows_counting: bool,
+}
+
+impl StreamRequest {
+    /// Returns the group's splits. Fails unless the subscriber and the replica agree on the group's sites.
+    fn ownership(self, partitions: &Partitions) -> Result<Arc<Ownership>, PartitionError> {
+        let ownership = Some(partitions.ownership(self.group)?);
+        ownership
+            .filter(|it| it.children.len() == self.splits as usize)
+            .ok_or(PartitionError::Split(self.group))
+    }
 }
 
 /// Consecutive events of one group, in log order.
@@ -54,7 +67,8 @@ pub(super) struct SubscriptionReader {
     metadata_view: Arc<MetadataView>,
     stream: EventStream,
     counter: Option<EventCounter>,
-    includes_uncounted: bool,
+    partitions: Arc<Partitions>,
+    request: StreamRequest,
     /// The position up to which events are in returned batches or in the current one.
     position: EventPosition,
     /// The slice being read, which has events after `position`.
@@ -87,9 +101,13 @@ impl SubscriptionReader {
     /// Returns the current end position of a group.
     pub(super) fn end_position(
         subscriptions: &SubscriptionService,
-        group: GroupId,
+        request: StreamRequest,
     ) -> Result<EventPosition, HistoryError> {
-        let applied = *subscriptions.partitions.watch_applied(group)?.borrow();
+        let applied = *subscriptions
+            .partitions
+            .watch_applied(request.group)?
+            .borrow();
+        request.ownership(&subscriptions.partitions)?;
         let applied = applied.map(|position| position.index);
         Ok(EventPosition::end_of(applied.unwrap_or_default()))
     }
@@ -100,7 +118,7 @@ impl SubscriptionReader {
         request: StreamRequest,
         after: EventPosition,
     ) -> Self {
-        let initial_end = Self::end_position(subscriptions, request.group).ok();
+        let initial_end = Self::end_position(subscriptions, request).ok();
         let source = StreamSource {
             partitions: Arc::clone(&subscriptions.partitions),
             archive: subscriptions.archive_service.archive(),
@@ -109,7 +127,8 @@ impl SubscriptionReader {
         Self {
             metadata_view: Arc::clone(&subscriptions.metadata_view),
             stream: EventStream::new(source, request.group, request.site, after),
-            includes_uncounted: request.includes_uncounted,
+            partitions: Arc::clone(&subscriptions.partitions),
+            request,
             counter: request
                 .site
                 .filter(|_| request.shows_counting)
@@ -144,7 +163,16 @@ impl SubscriptionReader {
                 // Only add events that are available without waiting.
                 Instant::now()
             };
-            match self.stream.next(until).await? {
+            let item = self.stream.next(until).await?;
+            let ownership = self.request.ownership(&self.partitions)?;
+            match item {
+                StreamItem::Slice(slice)
+                    if slice
+                        .events()
+                        .is_some_and(|it| ownership.is_foreign(SiteId(it.site))) =>
+                {
+                    self.position = self.position.max(slice.end());
+                }
                 StreamItem::Slice(slice) => self.slice = Some(slice),
                 StreamItem::Progress(through) => {
                     let was_mid_entry = !self.position.is_end();
@@ -181,7 +209,7 @@ impl SubscriptionReader {
         let site = site.and_then(|site| self.metadata_view.site(site));
         for (offset, code) in slice.codes.iter().enumerate() {
             let position = slice.position(offset);
-            if position <= self.position || !is_included(*code, self.includes_uncounted) {
+            if position <= self.position || !is_included(*code, self.request.includes_uncounted) {
                 continue;
             }
             if batch.is_full() {

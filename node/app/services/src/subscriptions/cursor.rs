@@ -34,6 +34,11 @@ impl SubscriptionCursor {
         self.after.get(&group).copied()
     }
 
+    /// Returns the position in the newest group. In the cursor of a site, the others are groups that the site has left.
+    pub(super) fn latest(&self) -> Option<EventPosition> {
+        self.after.values().next_back().copied()
+    }
+
     /// Sets the position in a group. Returns `true` if the group had no position before.
     pub(super) fn advance(&mut self, group: GroupId, through: EventPosition) -> bool {
         self.after.insert(group, through).is_none()

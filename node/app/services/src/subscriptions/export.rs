@@ -21,7 +21,6 @@ use crate::{error::ApiError, imports::undone_sources};
 struct EventExport {
     responses: BoxStream<'static, Result<v1::SubscribeResponse, ApiError>>,
     site: SiteId,
-    group: GroupId,
     times: Range<UnixMillis>,
     /// The group's position when the export started.
     end: EventPosition,
@@ -51,11 +50,10 @@ impl SubscriptionService {
             };
             self.subscribe(caller, subscription).map(StreamExt::boxed)
         };
-        let (end, _) = next_response(&mut subscribe(StartPosition::Now)?, site, group).await?;
+        let (end, _) = next_response(&mut subscribe(StartPosition::Now)?, site).await?;
         let export = EventExport {
             responses: subscribe(self.start_position(site, group, &times))?,
             site,
-            group,
             times,
             end,
             is_finished: false,
@@ -75,7 +73,10 @@ impl SubscriptionService {
         group: GroupId,
         times: &Range<UnixMillis>,
     ) -> StartPosition {
-        let Ok(manifest) = self.partitions.archive_manifest(group) else {
+        let (Ok(manifest), Ok(())) = (
+            self.partitions.archive_manifest(group),
+            self.partitions.check_sites(group, [site]),
+        ) else {
             return StartPosition::First;
         };
         let selection = ArchiveSelection {
@@ -106,7 +107,7 @@ impl EventExport {
         if self.is_finished {
             return Ok(None);
         }
-        let (after, mut events) = next_response(&mut self.responses, self.site, self.group).await?;
+        let (after, mut events) = next_response(&mut self.responses, self.site).await?;
         self.is_finished = after >= self.end;
         events.retain(|event| self.times.contains(&UnixMillis(event.time_unix_ms)));
         if let Some(first_copies) = &mut self.first_copies {
@@ -134,7 +135,6 @@ fn recount(event: &mut v1::SubscribedEvent, first_copies: &mut FirstCopies) -> b
 async fn next_response(
     responses: &mut BoxStream<'_, Result<v1::SubscribeResponse, ApiError>>,
     site: SiteId,
-    group: GroupId,
 ) -> Result<(EventPosition, Vec<v1::SubscribedEvent>), ApiError> {
     let Some(response) = responses.next().await else {
         return Err(ApiError::new(
@@ -144,5 +144,5 @@ async fn next_response(
     };
     let response = response?;
     let cursor = SubscriptionCursor::decode(&response.cursor, Some(site))?;
-    Ok((cursor.after(group).unwrap_or_default(), response.events))
+    Ok((cursor.latest().unwrap_or_default(), response.events))
 }

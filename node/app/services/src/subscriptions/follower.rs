@@ -159,8 +159,7 @@ impl GroupFollower {
 
     async fn follow_local(&mut self) -> Result<(), StopReason> {
         if self.after.is_none() {
-            let through =
-                SubscriptionReader::end_position(&self.subscriptions, self.request.group)?;
+            let through = SubscriptionReader::end_position(&self.subscriptions, self.request)?;
             self.send(SubscriptionBatch::empty_at(through), None)
                 .await?;
         }
@@ -196,6 +195,7 @@ impl GroupFollower {
     ) -> Result<SubscriptionBatch, StopReason> {
         let request = FollowRequest {
             group: self.request.group.0,
+            splits: self.request.splits,
             site: self.request.site.map_or(0, |site| site.0),
             after: self.after.map(to_wire),
             every_verdict: self.request.includes_uncounted,

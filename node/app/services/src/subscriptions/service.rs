@@ -98,6 +98,7 @@ impl Feeds for EventStreamService {
         let request = request.into_inner();
         let stream_request = StreamRequest {
             group: GroupId(request.group),
+            splits: request.splits,
             site: (request.site != 0).then_some(SiteId(request.site)),
             includes_uncounted: request.every_verdict,
             shows_counting: request.with_counted,
@@ -105,8 +106,7 @@ impl Feeds for EventStreamService {
         let page = match request.after {
             Some(after) => self.page(stream_request, from_wire(after)).await?,
             None => {
-                let through =
-                    SubscriptionReader::end_position(&self.subscriptions, stream_request.group);
+                let through = SubscriptionReader::end_position(&self.subscriptions, stream_request);
                 SubscriptionBatch::empty_at(through.map_err(|error| to_status(&error))?)
             }
         };

@@ -64,15 +64,18 @@ pub fn roll_up(
     let mut from = HourStart(i64::MIN);
     while let Some(hour) = first_hour(rows, from, hot_from)? {
         let month = month_of(zone, hour);
+        from = month.end;
+        // A change to an hour removes the rollups of its day and of its month together.
+        if rows.contains(month_row(month, Dimension::Total))? {
+            continue;
+        }
         let has_all_days = pass.roll_up_days(zone, hour, month.end.min(hot_from))?;
         if !has_all_days && pass.days_left == 0 {
             break;
         }
-        let is_over = month.end <= hot_from;
-        if has_all_days && is_over && !rows.contains(month_row(month, Dimension::Total))? {
+        if has_all_days && month.end <= hot_from {
             roll_up_month(rows, zone, month, &mut pass.writes)?;
         }
-        from = month.end;
     }
     match pass.read_error {
         Some(error) if pass.writes.is_empty() => Err(error.into()),

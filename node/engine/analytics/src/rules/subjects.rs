@@ -40,6 +40,13 @@ impl ExclusionFilter {
         ExcludedSubjects::compile(rules).map(Self)
     }
 
+    /// Returns whether the import with this source is excluded.
+    #[must_use]
+    pub fn contains_import(&self, source: &str) -> bool {
+        let imports = &self.0.imports;
+        !imports.is_empty() && imports.contains(&subject_hash::import(source.as_bytes()))
+    }
+
     /// Returns whether an event with these identifiers and this time is excluded. `previous` is the visitor id of the
     /// previous day.
     #[must_use]

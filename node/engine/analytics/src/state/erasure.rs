@@ -12,6 +12,8 @@
 //!
 //! The result equals a replay of the history without the people, with two exceptions. Property keys keep their slots,
 //! and an event that was a duplicate of an erased one stays uncounted.
+//!
+//! An import is undone in the same way, unless one of these exceptions would show in reports.
 
 mod apply;
 mod error;
@@ -19,6 +21,7 @@ mod excerpt;
 mod planner;
 mod search;
 mod step;
+mod undo;
 
 use std::sync::Arc;
 

@@ -38,8 +38,10 @@ pub fn check_rollups(
     without.extend(corrections.clone());
     let expected = roll_up_whole_month(&without, header, month, hot_from)?;
     let mut expected: BTreeMap<_, _> = expected.into_iter().map(|it| (it.row, it.value)).collect();
-    // A day or month without a total has not been rolled up yet.
-    expected.retain(|row, _| stored.contains_key(&total_of(*row)));
+    // A day or month without a total has not been rolled up yet. `roll_up` skips a finished month, so its missing days are restored here.
+    let is_finished =
+        stored.contains_key(&SiteRow::MonthRollup(month.start, Dimension::Total.code()));
+    expected.retain(|row, _| is_finished || stored.contains_key(&total_of(*row)));
     for row in stored.keys() {
         expected.entry(*row).or_default();
     }

@@ -21,5 +21,6 @@ mod rules_model;
 mod scrub;
 mod support;
 mod time_reset;
+mod undo;
 mod visits;
 mod zones;

@@ -202,6 +202,7 @@ impl EventStreamReader {
                 slices.push(slice);
             }
         }
+        self.scan.check_sites()?;
         Ok(slices)
     }
 

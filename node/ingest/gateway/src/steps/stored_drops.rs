@@ -15,7 +15,7 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     let site = context.site()?;
     let rate = context.enricher.settings.stored_drops_rate;
     site.stored_drops
-        .take(rate, context.received_at, 1)
+        .take(rate, &*context.enricher.clock, 1)
         .map_err(|_| {
             context.enricher.counters.stored_drop_shed(site.id());
             reason

@@ -2,7 +2,7 @@
 
 use std::task::{Context, Poll};
 
-use futures::future::{Either, Ready, ready};
+use futures::future::BoxFuture;
 use ringtail_api_model::AccessPolicy;
 use ringtail_services::{
     ApiError,
@@ -39,7 +39,7 @@ impl<S> AuthorizedService<S> {
         self.access
             .authorize(&caller, policy, &RequestTarget::default())?;
         // As over HTTP, reading and revoking do not count as changes.
-        if policy.is_administrative() && !path.contains("/List") && !path.ends_with("/RevokeKey") {
+        if policy.is_administrative() && !path.contains("/List") && !is_revocation(path) {
             self.access.count_change(&caller, None)?;
         }
         Ok(caller)
@@ -50,26 +50,53 @@ impl<S: NamedService> NamedService for AuthorizedService<S> {
     const NAME: &'static str = S::NAME;
 }
 
-impl<S: Service<http::Request<Body>, Response = http::Response<Body>>> Service<http::Request<Body>>
-    for AuthorizedService<S>
+impl<
+    S: Service<http::Request<Body>, Response = http::Response<Body>, Future: Send>
+        + Clone
+        + Send
+        + 'static,
+> Service<http::Request<Body>> for AuthorizedService<S>
 {
     type Response = S::Response;
     type Error = S::Error;
-    type Future = Either<S::Future, Ready<Result<S::Response, S::Error>>>;
+    type Future = BoxFuture<'static, Result<S::Response, S::Error>>;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
         self.inner.poll_ready(context)
     }
 
     fn call(&mut self, mut request: http::Request<Body>) -> Self::Future {
-        match self.authorized_caller(&request) {
-            Ok(caller) => {
-                request.extensions_mut().insert(caller);
-                Either::Left(self.inner.call(request))
+        let (caller, access, next) = (
+            self.authorized_caller(&request),
+            self.access.clone(),
+            self.inner.clone(),
+        );
+        // Only the service that was polled is known to be ready.
+        let mut inner = std::mem::replace(&mut self.inner, next);
+        let is_limited = !is_revocation(request.uri().path());
+        let admission = async move {
+            let caller = caller?;
+            let turn = if is_limited {
+                access.wait_for_turn(&caller, None).await?
+            } else {
+                None
+            };
+            Ok::<_, Status>((caller, turn))
+        };
+        Box::pin(async move {
+            match admission.await {
+                Ok((caller, _turn)) => {
+                    request.extensions_mut().insert(caller);
+                    inner.call(request).await
+                }
+                Err(status) => Ok(status.into_http()),
             }
-            Err(status) => Either::Right(ready(Ok(status.into_http()))),
-        }
+        })
     }
+}
+
+fn is_revocation(path: &str) -> bool {
+    path.ends_with("/RevokeKey")
 }
 
 /// Returns the caller that [`AuthorizedService`] accepted.

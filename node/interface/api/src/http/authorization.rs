@@ -11,6 +11,7 @@ use ringtail_api_model::ApiRoute;
 use ringtail_services::{
     ApiError,
     access::{AccessControl, ApiCaller, RequestTarget},
+    quotas::RequestTurn,
 };
 
 use super::{Credential, credential, error::error_response, header_key, service};
@@ -24,8 +25,8 @@ pub(super) async fn authorize(
     mut request: ServiceRequest,
     next: Next<BoxBody>,
 ) -> Result<ServiceResponse, Error> {
-    let caller = match authorized_caller(route, request.request()).await {
-        Ok(caller) => caller,
+    let (caller, _turn) = match admit(route, request.request()).await {
+        Ok(admitted) => admitted,
         Err(error) => {
             let response = error_response(route.path(), error);
             return Ok(request.into_response(response));
@@ -43,18 +44,28 @@ pub(super) async fn authorize(
     Ok(response)
 }
 
-async fn authorized_caller(route: ApiRoute, request: &HttpRequest) -> Result<ApiCaller, ApiError> {
+async fn admit(
+    route: ApiRoute,
+    request: &HttpRequest,
+) -> Result<(ApiCaller, Option<RequestTurn>), ApiError> {
     let access = service::<AccessControl>(request)?;
     let caller = match credential(request)? {
         Credential::Header(secret) => access.authenticate(&secret)?,
         Credential::Cookie(value) => access.authenticate_cookie(&value).await?,
     };
     let target = request_target(request)?;
+    let (domain, is_limited) = (target.domain.as_deref(), !is_revocation(route));
+    // The wait comes first, because the caller can lose a role during it.
+    let turn = if is_limited {
+        access.wait_for_turn(&caller, domain).await?
+    } else {
+        None
+    };
     access.authorize(&caller, route.policy(), &target)?;
-    if counts_as_change(route) {
-        access.count_change(&caller, target.domain.as_deref())?;
+    if is_limited && route.policy().is_administrative() && route.method() != "GET" {
+        access.count_change(&caller, domain)?;
     }
-    Ok(caller)
+    Ok((caller, turn))
 }
 
 /// Returns the site or team in the path.
@@ -62,9 +73,9 @@ pub(super) fn request_target(request: &HttpRequest) -> Result<RequestTarget, Api
     request.match_info().load().map_err(ApiError::invalid)
 }
 
-fn counts_as_change(route: ApiRoute) -> bool {
-    // A leaked key, a session or a member must not be able to prevent its own revocation by using up the rate.
-    let is_revocation = matches!(
+/// A leaked key, a session or a member must not be able to prevent its own revocation by using up a share.
+const fn is_revocation(route: ApiRoute) -> bool {
+    matches!(
         route,
         ApiRoute::RevokeKey
             | ApiRoute::RemoveTeamMember
@@ -72,8 +83,7 @@ fn counts_as_change(route: ApiRoute) -> bool {
             | ApiRoute::RevokeAccountSession
             | ApiRoute::RevokeOtherSessions
             | ApiRoute::ChangePassword
-    );
-    route.policy().is_administrative() && route.method() != "GET" && !is_revocation
+    )
 }
 
 /// Treats the body as JSON if the client sent a key and either no content type or the form type.

@@ -1,7 +1,9 @@
 //! The routes under `/api/v1/ring`, and the audit log.
 
 use actix_web::{HttpResponse, web};
-use ringtail_api_model::{AuditParameters, ForceParameters, NewJoinToken, RingChange};
+use ringtail_api_model::{
+    AuditParameters, ForceParameters, NewJoinToken, PartitionsChange, RingChange,
+};
 use ringtail_metadata::NodeState;
 use ringtail_services::{access::ApiCaller, ring::RingAdminService};
 
@@ -20,6 +22,21 @@ pub(super) async fn change(
     change: web::Json<RingChange>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(ring.change(&caller, &change).await?))
+}
+
+pub(super) async fn partitions(
+    ring: web::Data<RingAdminService>,
+    caller: web::ReqData<ApiCaller>,
+) -> Result<HttpResponse, HttpError> {
+    Ok(HttpResponse::Ok().json(ring.partitions(&caller)?))
+}
+
+pub(super) async fn change_partitions(
+    ring: web::Data<RingAdminService>,
+    caller: web::ReqData<ApiCaller>,
+    change: web::Json<PartitionsChange>,
+) -> Result<HttpResponse, HttpError> {
+    Ok(HttpResponse::Ok().json(ring.change_partitions(&caller, &change).await?))
 }
 
 pub(super) async fn hashes(

@@ -285,6 +285,8 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::GetErasure => web::to(erasures::show),
         ApiRoute::GetStatus => web::to(status::status),
         ApiRoute::GetRing => web::to(ring::show),
+        ApiRoute::GetPartitions => web::to(ring::partitions),
+        ApiRoute::ChangePartitions => web::to(ring::change_partitions),
         ApiRoute::ChangeRing => web::to(ring::change),
         ApiRoute::GetStateHashes => web::to(ring::hashes),
         ApiRoute::AddJoinToken => web::to(ring::create_token),

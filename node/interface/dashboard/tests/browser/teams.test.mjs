@@ -280,6 +280,7 @@ describe("teams", () => {
     });
     await eventually(async () => (await api("GET", "/api/v1/usage?site=metered.test")).sites[0].events, 1);
     await api("DELETE", "/api/v1/sites/metered.test");
+    await api("POST", "/api/v1/sites", { domain: "paused.test", team: id });
     const { page, close } = await chromium.merchant();
     t.after(close);
     await page.goto(`${node.url}/-/teams/${id}/usage#token=${node.token}`);
@@ -295,5 +296,9 @@ describe("teams", () => {
     await owner.page.getByRole("row", { name: "metered.test" }).getByText(en.admin.usage.former).waitFor();
     assert.equal(await owner.page.getByRole("link", { name: en.usage.change }).count(), 0);
     await checkView(owner.page, "team-usage");
+
+    await page.goto(`${node.url}/-/admin/quotas?site=paused.test`);
+    await page.getByText(en.admin.quotas.byTeam).waitFor();
+    assert.equal(await page.getByRole("button", { name: en.admin.quotas.resume }).count(), 0);
   });
 });

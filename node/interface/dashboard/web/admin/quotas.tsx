@@ -43,7 +43,7 @@ export function Quotas() {
       }
     >
       <Match when={site()} keyed>
-        {(domain) => <Quota kind="site" path={`${sitePath(domain)}/quota`} title={text.ofSite(domain)} />}
+        {(domain) => <Quota kind="site" site={domain} path={`${sitePath(domain)}/quota`} title={text.ofSite(domain)} />}
       </Match>
       <Match when={team()} keyed>
         {(id) => <TeamQuota path={`/api/v1/teams/${id}`} />}
@@ -89,16 +89,24 @@ function Sites() {
   );
 }
 
-function Quota(props: { kind: "defaults" | "team" | "site"; path: string; title: string }) {
+function Quota(props: { kind: "defaults" | "team" | "site"; site?: string; path: string; title: string }) {
   const client = useClient();
   const { kind, path } = props;
   const own = kind === "team" ? text.team : text;
   const load = createLoad((signal) => client.request<QuotaDocument>("GET", path, { signal }));
   const save = async (body: QuotaLimits): Promise<void> => load.set(await client.request<QuotaDocument>("PATCH", path, { body }));
   const isSuspended = (): boolean => load.value()?.limits.suspended === true;
+  const ofTeam = createLoad(async (signal) => {
+    const site = props.site ? await client.request<SiteDocument>("GET", sitePath(props.site), { signal }) : undefined;
+    return site?.team ? client.request<QuotaDocument>("GET", `/api/v1/teams/${site.team.id}/quota`, { signal }) : null;
+  });
+  const isTeamSuspended = (): boolean => ofTeam.value()?.overrides.suspended === true;
   return (
     <>
-      <Show when={isSuspended()}>
+      <Show when={isTeamSuspended()}>
+        <Notice tone="warning">{text.byTeam}</Notice>
+      </Show>
+      <Show when={isSuspended() && !isTeamSuspended()}>
         <Notice tone="warning" action={<ActionButton onClick={() => save({ suspended: false })}>{text.resume}</ActionButton>}>
           {kind === "defaults" ? text.allSuspended : own.isSuspended}
         </Notice>

@@ -176,6 +176,7 @@ export type ArchiveCheckDocument = {
 
 export type ArchiveDocument = {
   groups: GroupArchiveDocument[];
+  has_repeated_rows?: boolean;
   is_reached: boolean;
   location: string | null;
 };
@@ -1516,6 +1517,17 @@ export type PageSpeedInput = {
   lcp?: number | null;
 };
 
+export type PartitionsChange = {
+  count?: number | null;
+  site?: string | null;
+};
+
+export type PartitionsDocument = {
+  count: number;
+  split: SplitDocument | null;
+  target: number;
+};
+
 export type PasswordChange = {
   new_password: string;
   password?: string | null;
@@ -1939,6 +1951,12 @@ export type SourcePatch = {
 };
 
 export type SourceVendor = "ga4" | "ga4_property" | "segment" | "posthog" | "amplitude" | "mixpanel" | "snowplow" | "matomo" | "umami";
+
+export type SplitDocument = {
+  child: number;
+  parent: number;
+  stage: string;
+};
 
 export type SsoRedirect = {
   url: string;

@@ -15,11 +15,11 @@ export const holdingsText = localized(
       link: { title: "Shared links", hint: "A link that ends stops working for everyone who has it." },
       report: {
         title: "Email reports",
-        hint: "Unless you keep them, the address is removed, and the person's reports to non-members are muted.",
+        hint: "Unless you keep them, the person is removed from the recipients, and their reports to non-members are muted.",
       },
       alert: {
         title: "Alerts",
-        hint: "Unless you keep them, the address is removed, and the person's alerts to non-members or webhooks are muted.",
+        hint: "Unless you keep them, the person is removed from the recipients, and their alerts to non-members or webhooks are muted.",
       },
       key: { title: "Read and admin keys", hint: "These keys are revoked when their creator stops being an owner." },
       write_key: { title: "Keys that send events", hint: "These keys stay valid so that no events are lost. Replace them soon." },

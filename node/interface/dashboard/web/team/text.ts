@@ -23,7 +23,8 @@ export const teamText = localized(
     },
     general: "General",
     leave: "Leave team",
-    leaveHint: "You lose access to the team's sites. An owner can invite you again.",
+    leaveHint:
+      "You lose access to the team's sites. The shared links that you created there stop working, and your reports and alerts to non-members are muted. An owner can invite you again.",
     delete: "Delete team",
     deleteHint:
       "This removes the team with its memberships and invitations. Transfer or delete its sites first. Its deleted sites can then no longer be restored.",
@@ -33,7 +34,8 @@ export const teamText = localized(
     noSharedYet: "None of the sites loaded so far is shared with you.",
     leaveSite: "Leave",
     leaveSiteLabel: (domain: string) => `Leave ${domain}`,
-    leaveSiteHint: "You lose access to the site. An owner can invite you again.",
+    leaveSiteHint:
+      "You lose access to the site. The shared links that you created there stop working, and your reports and alerts to non-members are muted. An owner can invite you again.",
   },
   {
     sections: { sites: "Websites", members: "Mitglieder", usage: "Nutzung", settings: "Einstellungen" },
@@ -58,7 +60,8 @@ export const teamText = localized(
     },
     general: "Allgemein",
     leave: "Team verlassen",
-    leaveHint: "Sie verlieren den Zugriff auf die Websites des Teams. Ein Inhaber kann Sie erneut einladen.",
+    leaveHint:
+      "Sie verlieren den Zugriff auf die Websites des Teams. Ihre dort geteilten Links werden ungültig, und Ihre Berichte und Alarme an Nichtmitglieder werden stummgeschaltet. Ein Inhaber kann Sie erneut einladen.",
     delete: "Team löschen",
     deleteHint:
       "Das Team wird mit seinen Mitgliedschaften und Einladungen entfernt. Übertragen oder löschen Sie zuerst seine Websites. Seine gelöschten Websites lassen sich danach nicht mehr wiederherstellen.",
@@ -68,6 +71,7 @@ export const teamText = localized(
     noSharedYet: "Keine der bisher geladenen Websites ist mit Ihnen geteilt.",
     leaveSite: "Verlassen",
     leaveSiteLabel: (domain) => `${domain} verlassen`,
-    leaveSiteHint: "Sie verlieren den Zugriff auf die Website. Ein Inhaber kann Sie erneut einladen.",
+    leaveSiteHint:
+      "Sie verlieren den Zugriff auf die Website. Ihre dort geteilten Links werden ungültig, und Ihre Berichte und Alarme an Nichtmitglieder werden stummgeschaltet. Ein Inhaber kann Sie erneut einladen.",
   },
 );

@@ -251,10 +251,19 @@ impl SiteClient {
             ),
             Demand::SignInLink => post("v1/sign-in-links", json!({})),
             Demand::Segment => add("segments", json!({"name": name, "filters": filters})),
-            Demand::Alert => add(
-                "alerts",
-                json!({"name": name, "on": "silence", "webhook": self.url}),
-            ),
+            Demand::Alert => {
+                // A test notification counts towards the deliveries that webhooks and emails share.
+                let alert = add(
+                    "alerts",
+                    json!({"name": name, "on": "silence", "webhook": self.url}),
+                );
+                let alert = checked(alert.bearer_auth(&self.key))
+                    .await?
+                    .json::<Value>()
+                    .await?;
+                let id = alert.get("id").context("the alert has no id")?;
+                add(&format!("alerts/{id}/test"), json!({}))
+            }
             Demand::LinkPassword => add("links", json!({"name": name, "password": PASSWORD})),
             Demand::Erasure => add("erasures", json!({"user": name})),
         };

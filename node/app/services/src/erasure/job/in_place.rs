@@ -1,4 +1,4 @@
-//! The erasure of people from a site's serving generation, which the leader of its group plans and replicates.
+//! The erasure of people or imports from a site's serving generation, which the leader of its group plans and replicates.
 
 use std::sync::Arc;
 
@@ -6,13 +6,14 @@ use ringtail_analytics::{
     ErasedEventSearch, ErasurePlan, ErasurePlanner, Exclusion, HistoryItem, PlanError, RuleSet,
     SiteErasures, SiteView,
 };
-use ringtail_history::HistoryError;
+use ringtail_archive::IndexKey;
+use ringtail_history::{HistoryError, SiteReplay};
 use ringtail_metadata::{
     ERASED_HOURS_MAX, Erasure, InPlaceChange, MetadataCommand, Site, SiteGenerationSet,
 };
 use ringtail_partition::{ReplaySlice, SiteChange, ViewAt};
 use ringtail_proto::{
-    Feature, Generation, SiteGeneration,
+    Feature, Generation, LogIndex, SiteGeneration, UnixMillis,
     stored::{SiteCommand, SiteErasure, site_command::Change, site_erasure::Stage},
 };
 use ringtail_runtime::spawn_background;
@@ -52,7 +53,10 @@ impl ErasureJob {
         erasures: &[&Erasure],
     ) -> Result<bool, ErasureError> {
         let failures = 1 + self.residue.failures.lock().remove(&site.id).unwrap_or(0);
-        let batch = erasures.get(..BATCH_ERASURES_MAX).unwrap_or(erasures);
+        let mut kinds =
+            erasures.chunk_by(|one, other| one.undoes_import() == other.undoes_import());
+        let batch = kinds.next().unwrap_or_default();
+        let batch = batch.get(..BATCH_ERASURES_MAX).unwrap_or(batch);
         match self.attempt(site, generations, batch).await {
             Ok(()) => Ok(true),
             Err(AttemptError::Retry(error)) if failures < FAILURES_MAX => {
@@ -99,8 +103,10 @@ impl ErasureJob {
         generations: Option<&SiteGenerationSet>,
         erasures: &[&Erasure],
     ) -> Result<(), AttemptError> {
-        if erasures.iter().any(|erasure| erasure.undoes_import()) {
-            return Err(PlanError::Unsupported("an import is undone").into());
+        if erasures.iter().any(|erasure| erasure.undoes_import())
+            && !self.metadata.view().has_feature(Feature::UndoInPlace)
+        {
+            return Err(PlanError::Unsupported("the ring is below feature level 19").into());
         }
         self.check_supported(site, generations).await?;
         let redacted = redacted_rules(generations, erasures, |_| false).map_err(PlanError::from)?;
@@ -178,15 +184,40 @@ impl ErasureJob {
         let keys = index_keys(site.site, excluded);
         let search = history.search(&keys, search, |search, row| {
             if let Some(visitor) = row.visitor {
-                search.inspect(visitor, row.visitor_previous, row.user_id, row.time);
+                search.inspect(
+                    visitor,
+                    row.visitor_previous,
+                    row.user_id,
+                    row.time,
+                    row.import_source,
+                );
             }
         });
-        let (search, stored) = (search.await?, Arc::clone(&rows));
+        let (mut search, stored) = (search.await?, Arc::clone(&rows));
+        let users = Vec::from_iter(
+            search
+                .imported_users()
+                .map(|user| IndexKey::user(site.site, user)),
+        );
+        if !users.is_empty() {
+            let searching = history.search(&users, search, |search, row| {
+                if let Some(user) = row.user_id {
+                    search.inspect_user(user, row.import_source);
+                }
+            });
+            search = searching.await?;
+        }
         let mut planner = in_background(move || search.finish(&*stored)).await?;
 
-        let mut replay = history.replay(planner.times().to_vec());
-        while let Some(slices) = replay.next().await? {
-            planner = in_background(move || read_slices(planner, &slices)).await?;
+        let replay = history.replay(planner.times().to_vec());
+        planner = read_replay(planner, replay, ErasurePlanner::read).await?;
+        if let Some(index) = planner.first_undone_order() {
+            planner = read_replay(
+                planner,
+                history.replay_after(index),
+                ErasurePlanner::check_copies,
+            )
+            .await?;
         }
         metrics::counter!("ringtail_reprocess_events_total").increment(planner.replayed_events());
         Ok(in_background(move || planner.finish(&*rows)).await?)
@@ -256,9 +287,25 @@ impl ErasureJob {
     }
 }
 
+/// A method with which the planner reads the history.
+type ReadItem =
+    fn(&mut ErasurePlanner, LogIndex, UnixMillis, HistoryItem<'_>) -> Result<(), PlanError>;
+
+async fn read_replay(
+    mut planner: ErasurePlanner,
+    mut replay: SiteReplay,
+    read: ReadItem,
+) -> Result<ErasurePlanner, AttemptError> {
+    while let Some(slices) = replay.next().await? {
+        planner = in_background(move || read_slices(planner, &slices, read)).await?;
+    }
+    Ok(planner)
+}
+
 fn read_slices(
     mut planner: ErasurePlanner,
     slices: &[Box<dyn ReplaySlice>],
+    read: ReadItem,
 ) -> Result<ErasurePlanner, PlanError> {
     for slice in slices {
         let item = match slice.change() {
@@ -270,7 +317,7 @@ fn read_slices(
             Some(SiteChange::Command(command)) => HistoryItem::Command(command),
             None => continue,
         };
-        planner.read(slice.at().index, slice.at().leader_time, item)?;
+        read(&mut planner, slice.at().index, slice.at().leader_time, item)?;
     }
     Ok(planner)
 }

@@ -48,14 +48,14 @@ fn other_users(
     user: u64,
 ) -> Result<(BTreeSet<u64>, Vec<u64>), StateError> {
     // With an unverified alias, anyone could merge a stranger into their own account and then have it erased.
-    let aliases = view.counted_links(rows, |(link, key)| {
+    let aliases = view.counted_links_near(&[user], rows, |(link, key)| {
         link.as_alias(*key).is_some_and(|it| !it.is_unverified)
     })?;
     let users = MergedUsers::resolve(&aliases).other_ids(user);
     if users.is_empty() {
         return Ok((users, Vec::new()));
     }
-    let links = view.counted_links(rows, |(link, key)| {
+    let links = view.counted_links_near(&[user], rows, |(link, key)| {
         users.contains(key) && link.as_alias(*key).is_none()
     })?;
     Ok((users, links.iter().map(|(link, _)| link.visitor).collect()))

@@ -41,6 +41,7 @@ impl ErasureJob {
                 &self.store,
                 &self.partitions,
                 &self.archive_service,
+                &self.changed_groups(),
             )
             .await,
         );
@@ -51,6 +52,20 @@ impl ErasureJob {
         }
         log_failure(self.purge_log().await);
         log_failure(self.purge_store().await);
+    }
+
+    /// Returns the groups in which an erasure has changed visits that may still be in the archive.
+    fn changed_groups(&self) -> BTreeSet<GroupId> {
+        let due = self.due(ErasureLocation::Archive, &[]).into_iter();
+        let changed = due.filter(|erasure| {
+            erasure
+                .in_place
+                .as_ref()
+                .is_none_or(|change| !change.hours.is_empty())
+        });
+        changed
+            .map(|erasure| self.partitions.slots().group_of(erasure.site))
+            .collect()
     }
 
     /// Exports the request time of the oldest open erasure as a gauge, or 0 if there is none.
@@ -75,7 +90,11 @@ impl ErasureJob {
         let ready = ready.map(|erasure| erasure.id).collect();
         self.residue.schedule.lock().admit(ready, expects_more, now);
         let purging = self.purging_erasures();
-        self.residue.retain(&purging);
+        let count = self.metadata.view().partition_count();
+        // A split copies entries to newer segments of the log.
+        let has_split =
+            std::mem::replace(&mut *self.residue.partition_count.lock(), count) != count;
+        self.residue.retain(if has_split { &[] } else { &purging });
         let purged = purging.iter().flat_map(|erasure| erasure.cleared.values());
         self.residue
             .schedule
@@ -88,8 +107,16 @@ impl ErasureJob {
             self.metadata.view().erasures(),
             self.residue.schedule.lock(),
         );
+        let view = self.metadata.view();
+        let split = view.split();
         erasures.retain(|erasure| {
-            erasure.stage == ErasureStage::Clearing && schedule.is_admitted(erasure.id)
+            // During a split, a site's data is in two partitions.
+            let is_splitting = split
+                .as_ref()
+                .is_some_and(|it| it.involves(view.group_of(erasure.site)));
+            erasure.stage == ErasureStage::Clearing
+                && schedule.is_admitted(erasure.id)
+                && !is_splitting
         });
         erasures
     }
@@ -126,6 +153,11 @@ impl ErasureJob {
         location: ErasureLocation,
     ) -> Result<bool, ErasureError> {
         let group = self.partitions.slots().group_of(erasure.site);
+        if matches!(location, ErasureLocation::State | ErasureLocation::Archive)
+            && !self.has_left_former_partitions(erasure.site).await?
+        {
+            return Ok(false);
+        }
         Ok(match location {
             ErasureLocation::Spool => {
                 let oldest = self.router.oldest_spooled();
@@ -194,7 +226,7 @@ impl ErasureJob {
     }
 
     /// Returns `true` if this node hosts the group or is assigned to host it.
-    fn is_hosted(&self, group: GroupId) -> bool {
+    pub(super) fn is_hosted(&self, group: GroupId) -> bool {
         let desired = self.metadata.view().hosted_by(self.node);
         desired.contains(&group) || self.partitions.hosted().contains(&group)
     }
@@ -385,6 +417,16 @@ impl ErasureJob {
             return Ok(());
         }
         let store = Arc::clone(&self.store);
+        // The state may have been purged before a split, whose parent then holds the removed values.
+        let (candidates, mut due) = (due, Vec::new());
+        for erasure in candidates {
+            if self.has_left_former_partitions(erasure.site).await? {
+                due.push(erasure);
+            }
+        }
+        if due.is_empty() {
+            return Ok(());
+        }
         let slots = self.partitions.slots();
         let groups = due.iter().map(|erasure| slots.group_of(erasure.site));
         let groups: Vec<GroupId> = groups.chain([METADATA_GROUP]).collect();

@@ -5,7 +5,7 @@ use std::{
     ops::ControlFlow,
 };
 
-use ringtail_analytics::{SiteView, StateError, Summary};
+use ringtail_analytics::{Link, SiteView, StateError, Summary};
 use ringtail_archive::{IndexKey, RowView};
 use ringtail_metadata::DeviceSpan;
 use ringtail_partition::ViewAt;
@@ -77,18 +77,27 @@ fn read_ledger(
     mut visitors: BTreeSet<u64>,
     erased: &BTreeSet<u64>,
 ) -> Result<Devices, StateError> {
-    let own = view.counted_links(rows, |(link, user)| {
+    let users = Vec::from_iter(erased.iter().copied());
+    let own = view.counted_links_near(&users, rows, |(link, user)| {
         erased.contains(user) && link.as_alias(*user).is_none()
     })?;
-    visitors.extend(
+    let own = BTreeSet::from_iter(
         own.iter()
             .map(|(link, _)| subject_hash::visitor(link.visitor)),
     );
+    // The index cannot find a visitor of which only the hash is known.
+    let are_all_linked = visitors.is_subset(&own);
+    visitors.extend(own);
     let mut devices = Devices::from_iter(visitors.into_iter().map(|it| (it, Device::default())));
     let mut linked = BTreeSet::new();
-    let links = view.counted_links(rows, |(link, user)| {
+    let is_of_device = |(link, user): &Link| {
         link.as_alias(*user).is_none() && devices.contains_key(&subject_hash::visitor(link.visitor))
-    })?;
+    };
+    let links = if are_all_linked {
+        view.counted_links_near(&users, rows, is_of_device)?
+    } else {
+        view.counted_links(rows, is_of_device)?
+    };
     for (link, user) in links {
         let device = devices
             .entry(subject_hash::visitor(link.visitor))

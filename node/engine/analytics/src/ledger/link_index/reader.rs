@@ -11,7 +11,10 @@ use super::{
 use crate::{
     SiteView, StateError,
     id_hash::IdSet,
-    ledger::{Ledger, Link, links::Links},
+    ledger::{
+        Ledger, Link,
+        links::{Links, remove_overridden},
+    },
 };
 
 /// How far a lookup follows links from its ids.
@@ -31,6 +34,31 @@ pub struct LinkIndex {
 }
 
 impl SiteView {
+    /// Like [`Self::counted_links`], but may omit the links that are beyond [`LinkReach::Devices`] from some users. Their keys must be
+    /// sorted and distinct.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read.
+    pub fn counted_links_near(
+        &self,
+        users: &[u64],
+        rows: &dyn RowReader,
+        is_selected: impl Fn(&Link) -> bool,
+    ) -> Result<Vec<Link>, StateError> {
+        let Some(index) = self.link_index(rows)? else {
+            return self.counted_links(rows, is_selected);
+        };
+        let mut links = Vec::new();
+        index.for_each_link::<StateError>(users, LinkReach::Devices, rows, &mut |link| {
+            links.push(link);
+            Ok(())
+        })?;
+        remove_overridden(&mut links);
+        links.retain(is_selected);
+        Ok(links)
+    }
+
     /// Returns the site's link index, or `None` if it has no complete one.
     ///
     /// # Errors

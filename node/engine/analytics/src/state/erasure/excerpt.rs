@@ -209,24 +209,7 @@ impl Excerpt {
         if !fields.user_id.is_empty() {
             self.ledger_keys.people.insert(key_of(fields.user_id));
         }
-        if let Some(extras) = fields
-            .extras
-            .as_ref()
-            .filter(|_| !matches!(fields.role(), EventRole::Plain | EventRole::Identify))
-        {
-            let other_ids = extras
-                .order
-                .as_ref()
-                .map_or(&[][..], |order| &order.other_ids);
-            self.ledger_keys
-                .orders
-                .extend(spellings(&extras.order_id, other_ids).map(|id| key_of(id.as_bytes())));
-        }
-        if let Some(sale) = fields.plain_sale() {
-            self.ledger_keys
-                .orders
-                .insert(key_of(sale.record_id().as_bytes()));
-        }
+        self.ledger_keys.orders.extend(order_keys(&fields));
         Some(fields)
     }
 
@@ -343,6 +326,25 @@ impl Excerpt {
     pub(super) fn erased_drops(&self) -> BTreeMap<u8, u64> {
         without_drops(&self.old.state().dropped, &self.new.state().dropped)
     }
+}
+
+/// Returns the keys of the ledger's orders that an event can change.
+pub(super) fn order_keys(fields: &EventFields<'_>) -> Vec<u64> {
+    let mut keys = Vec::from_iter(
+        fields
+            .plain_sale()
+            .map(|sale| key_of(sale.record_id().as_bytes())),
+    );
+    if let Some(extras) = &fields.extras
+        && !matches!(fields.role(), EventRole::Plain | EventRole::Identify)
+    {
+        let other_ids = extras
+            .order
+            .as_ref()
+            .map_or(&[][..], |order| &order.other_ids);
+        keys.extend(spellings(&extras.order_id, other_ids).map(|id| key_of(id.as_bytes())));
+    }
+    keys
 }
 
 /// Returns the start of the minute that contains a time.

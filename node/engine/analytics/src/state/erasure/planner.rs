@@ -12,6 +12,7 @@ use super::{
     error::PlanError,
     excerpt::{Excerpt, HistoryItem},
     step::{Completion, ErasureStep, RunOutline},
+    undo::UndoneImports,
 };
 use crate::{
     SiteState, StateError,
@@ -45,6 +46,7 @@ pub struct ErasurePlanner {
     pub(super) affected: HotRuns,
     pub(super) times: Vec<RangeInclusive<UnixMillis>>,
     pub(super) excerpt: Excerpt,
+    pub(super) undone: UndoneImports,
 }
 
 impl ErasurePlanner {
@@ -65,7 +67,42 @@ impl ErasurePlanner {
         leader_time: UnixMillis,
         item: HistoryItem<'_>,
     ) -> Result<(), PlanError> {
+        self.check_copies(index, leader_time, item)?;
         self.excerpt.apply(index, leader_time, item)
+    }
+
+    /// Returns the first entry with an order of an undone import, once all items are read. A copy of an order can have any time, so
+    /// all later items must then be passed to [`Self::check_copies`].
+    #[must_use]
+    pub const fn first_undone_order(&self) -> Option<LogIndex> {
+        self.undone.first_order_at
+    }
+
+    /// Checks that an item does not depend on an earlier event of an undone import.
+    ///
+    /// # Errors
+    ///
+    /// Fails if it may.
+    pub fn check_copies(
+        &mut self,
+        index: LogIndex,
+        leader_time: UnixMillis,
+        item: HistoryItem<'_>,
+    ) -> Result<(), PlanError> {
+        let HistoryItem::Events {
+            batch,
+            events,
+            codes,
+        } = item
+        else {
+            return Ok(());
+        };
+        self.undone.read(
+            (index, leader_time),
+            (batch, events),
+            codes,
+            self.excerpt.without_erased().flags,
+        )
     }
 
     /// Returns the number of events that were counted again.
@@ -80,6 +117,7 @@ impl ErasurePlanner {
     ///
     /// Fails if the replayed events do not reproduce the rows, or if a row cannot be read.
     pub fn finish(mut self, rows: &dyn RowReader) -> Result<ErasurePlan, PlanError> {
+        self.undone.check_property_keys(&self.base.settings)?;
         self.excerpt.finish(&self.base, &self.affected)?;
         let groups = group_runs(&self.affected, rows)?.into_iter();
         let mut steps: Vec<ErasureStep> = (0..)

@@ -58,6 +58,24 @@ fn read_log(base: &TestSite, planner: &mut ErasurePlanner) -> Result<(), PlanErr
         };
         planner.read(entry.index, entry.leader_time, item)?;
     }
+    for entry in &base.log {
+        if let Body::Events(batch) = &entry.body
+            && planner
+                .first_undone_order()
+                .is_some_and(|it| entry.index > it)
+        {
+            let (events, codes) = (&batch.sites[0], &entry.codes);
+            planner.check_copies(
+                entry.index,
+                entry.leader_time,
+                HistoryItem::Events {
+                    batch,
+                    events,
+                    codes,
+                },
+            )?;
+        }
+    }
     Ok(())
 }
 
@@ -85,10 +103,15 @@ fn plan(base: &mut TestSite, rules: &RuleSet) -> Result<(ErasurePlan, u64), Plan
     finish_roll_ups(base);
     let mut search =
         ErasedEventSearch::new(SiteGeneration::first(SITE), &RuleSet::default(), &base.rows)?;
+    let mut users = Vec::new();
     for entry in &base.log {
         let Body::Events(batch) = &entry.body else {
             continue;
         };
+        let source = batch.sites[0]
+            .import
+            .as_ref()
+            .map(|mark| str::from_utf8(&mark.source).unwrap());
         for event in &batch.sites[0].events {
             let user = event.user_id_plus_one.checked_sub(1);
             let user =
@@ -100,8 +123,13 @@ fn plan(base: &mut TestSite, rules: &RuleSet) -> Result<(ErasurePlan, u64), Plan
                 previous,
                 user,
                 UnixMillis(event.time_ms),
+                source,
             );
+            users.extend(user.map(|user| (user, source)));
         }
+    }
+    for (user, source) in users {
+        search.inspect_user(user, source);
     }
     let mut planner = search.finish(&base.rows)?;
     read_log(base, &mut planner)?;

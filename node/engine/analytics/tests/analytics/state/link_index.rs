@@ -1,8 +1,10 @@
 //! Tests of the rows of the link index. The tests of `ringtail-query` compare its results with those of all links.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use ringtail_analytics::{LinkReach, StateError, build_link_index, check_link_index};
-use ringtail_proto::SiteRow;
+use ringtail_proto::{EventFlags, SiteRow, subject_hash::key_of};
 
 use super::{
     golden::check,
@@ -127,5 +129,42 @@ fn a_missing_a_wrong_or_an_undecodable_row_has_the_index_built_again() {
         assert_eq!(users_of(&site, 1), None, "damage {damage}");
         build(&mut site);
         assert_eq!(users_of(&site, 1), Some(2), "damage {damage}");
+    }
+}
+
+#[test]
+fn the_links_near_a_user_include_other_ids_and_shared_devices_but_no_strangers() {
+    let key = |user: u64| key_of(format!("user {user}").as_bytes());
+    let alias = |former, user| {
+        let mut hit = Hit {
+            flags: EventFlags::ORDER_RECORDS,
+            ..login(user, user)
+        };
+        hit.extras.former_user = Some(key(former));
+        hit
+    };
+    let mut site = site_with([
+        login(1, 1),
+        alias(1, 2),
+        alias(2, 3),
+        login(3, 4),
+        login(5, 5),
+    ]);
+    let links = |site: &TestSite, user| {
+        let links = site
+            .state()
+            .view()
+            .counted_links_near(&[key(user)], &site.rows, |_| true)
+            .unwrap();
+        BTreeSet::from_iter(links.into_iter().map(|(link, user)| (link.visitor, user)))
+    };
+    let mut expected = links(&site, 1);
+    assert!(
+        expected.remove(&(5, key(5))) && expected.len() == 6,
+        "{expected:?}"
+    );
+    build(&mut site);
+    for user in 1..=3 {
+        assert_eq!(links(&site, user), expected, "user {user}");
     }
 }

@@ -67,6 +67,28 @@ fn missing_rollup_of_a_rolled_up_period_is_written_again() {
 }
 
 #[test]
+fn only_the_scrub_visits_the_days_of_a_finished_month() {
+    let intact = rolled_up_site("/a");
+    let (mut site, header) = (
+        intact.clone(),
+        SiteHeader::load(&intact.rows).unwrap().unwrap(),
+    );
+    site.rows
+        .retain(|row, _| !matches!(row, SiteRow::DayRollup(day, _) if day.0 == MONDAY));
+    assert!(site.rows != intact.rows);
+    let due = roll_up(
+        &site.rows,
+        &header.zone,
+        header.hot_from.unwrap(),
+        header.sketch_key,
+        usize::MAX,
+    );
+    assert_eq!(due.unwrap(), []);
+    site.write(site.rollup_corrections());
+    assert!(site.rows == intact.rows);
+}
+
+#[test]
 fn totals_agree_when_capped_hours_depend_on_checkpoints() {
     let hit = |n: u64| view(n + 1, MONDAY + n as i64, &format!("/{n}"));
     let hits: Vec<Hit> = (0..12_000).map(hit).collect();

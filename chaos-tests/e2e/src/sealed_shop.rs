@@ -1,6 +1,7 @@
 //! A site with history in February and March 2024.
 
 use std::{
+    collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
 };
@@ -9,25 +10,31 @@ use anyhow::ensure;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::support::{TestNode, ring::SITE, wait_for, wait_long_for};
+use tempfile::tempdir;
+
+use crate::{
+    TestNode,
+    ring::{SITE, send, wait_for_latest_features},
+    wait_for, wait_long_for,
+};
 
 const VISITS: u64 = 2_400;
-pub(super) const EVENTS: u64 = 2 * VISITS + 1;
+pub const EVENTS: u64 = 2 * VISITS + 1;
 /// The page that only the user `jo` has viewed.
-pub(super) const PRIVATE_PAGE: &str = "/q7zk-private-x9wj";
+pub const PRIVATE_PAGE: &str = "/q7zk-private-x9wj";
 
 /// The site as seen through one node.
 #[derive(Clone, Copy)]
-pub(super) struct Shop<'a> {
-    pub(super) node: &'a TestNode,
-    pub(super) token: &'a str,
+pub struct Shop<'a> {
+    pub node: &'a TestNode,
+    pub token: &'a str,
 }
 
-pub(super) fn view(time: &str, visitor: &str, page: &str) -> Value {
+pub fn view(time: &str, visitor: &str, page: &str) -> Value {
     json!({"name": "pageview", "time": format!("2024-{time}:00Z"), "visitor": visitor, "url": format!("https://{SITE}{page}")})
 }
 
-pub(super) fn history() -> Vec<Value> {
+pub fn history() -> Vec<Value> {
     let mut private = view("03-10T10:30", "jo's phone", PRIVATE_PAGE);
     private["user_id"] = "jo".into();
     let views = (0..2 * VISITS).map(|number| {
@@ -49,7 +56,7 @@ pub(super) fn history() -> Vec<Value> {
 }
 
 /// Returns the sealed files in an archive's directory.
-pub(super) fn sealed_files(archive: &Path) -> Vec<PathBuf> {
+pub fn sealed_files(archive: &Path) -> Vec<PathBuf> {
     let entries = |folder: PathBuf| {
         fs::read_dir(folder)
             .into_iter()
@@ -64,14 +71,14 @@ pub(super) fn sealed_files(archive: &Path) -> Vec<PathBuf> {
 
 impl Shop<'_> {
     #[track_caller]
-    pub(super) fn run(self, arguments: &[&str]) -> String {
+    pub fn run(self, arguments: &[&str]) -> String {
         let output = self.node.cli_as(self.token, arguments);
         assert!(output.status.success(), "{arguments:?}: {output:?}");
         String::from_utf8(output.stdout).unwrap()
     }
 
     /// Imports events, and returns the number of new ones.
-    pub(super) fn import(self, events: &[Value]) -> u64 {
+    pub fn import(self, events: &[Value]) -> u64 {
         let file = tempfile::NamedTempFile::with_suffix(".jsonl").unwrap();
         fs::write(
             &file,
@@ -91,12 +98,7 @@ impl Shop<'_> {
             .unwrap()
     }
 
-    pub(super) async fn request(
-        self,
-        method: Method,
-        path: &str,
-        body: Value,
-    ) -> anyhow::Result<Value> {
+    pub async fn request(self, method: Method, path: &str, body: Value) -> anyhow::Result<Value> {
         let (status, response) = self
             .node
             .send(method, path, Some(self.token), body.to_string())
@@ -106,7 +108,7 @@ impl Shop<'_> {
     }
 
     /// Returns the results of reports that read each kind of sealed row. The first one has the totals.
-    pub(super) async fn reports(self) -> anyhow::Result<Vec<Value>> {
+    pub async fn reports(self) -> anyhow::Result<Vec<Value>> {
         let mut results = Vec::new();
         for (last, dimensions) in [
             ("03-31", &[][..]),
@@ -124,7 +126,7 @@ impl Shop<'_> {
     }
 
     /// Waits until the reports count this number of events, and returns them.
-    pub(super) async fn reports_with(self, events: u64) -> Vec<Value> {
+    pub async fn reports_with(self, events: u64) -> Vec<Value> {
         wait_long_for(async || {
             let reports = self.reports().await?;
             ensure!(reports[0][0]["metrics"][0] == events, "{}", reports[0]);
@@ -133,8 +135,8 @@ impl Shop<'_> {
         .await
     }
 
-    /// Returns the sizes of the sealed files in the manifest.
-    pub(super) async fn listed_sizes(self) -> anyhow::Result<Vec<u64>> {
+    /// Returns the paths and the sizes of the sealed files in the manifest.
+    pub async fn listed_files(self) -> anyhow::Result<BTreeMap<String, u64>> {
         let archive = self
             .request(Method::GET, "/api/v1/archive", json!({}))
             .await?;
@@ -145,38 +147,43 @@ impl Shop<'_> {
             .flat_map(|it| it["objects"].as_array().unwrap());
         Ok(objects
             .filter(|it| it["table"] == "sealed")
-            .map(|it| it["bytes"].as_u64().unwrap())
+            .map(|it| {
+                (
+                    it["path"].as_str().unwrap().to_owned(),
+                    it["bytes"].as_u64().unwrap(),
+                )
+            })
             .collect())
     }
 
     /// Waits until both months are sealed and have left the store of the node's process.
-    pub(super) async fn wait_until_sealed(self) {
+    pub async fn wait_until_sealed(self) {
         wait_for(async || {
-            let (sizes, moved) = (
-                self.listed_sizes().await?,
+            let (files, moved) = (
+                self.listed_files().await?,
                 self.node
                     .prometheus_value("ringtail_sealed_bytes_total")
                     .await,
             );
             ensure!(
-                sizes.len() >= 2 && moved > sizes.iter().sum::<u64>() / 10 * 9,
-                "{moved} of {sizes:?}"
+                files.len() >= 2 && moved > files.values().sum::<u64>() / 10 * 9,
+                "{moved} of {files:?}"
             );
             Ok(())
         })
         .await;
     }
 
-    pub(super) async fn wait_until_no_file_is_listed(self) {
+    pub async fn wait_until_no_file_is_listed(self) {
         wait_for(async || {
-            let sizes = self.listed_sizes().await?;
-            ensure!(sizes.is_empty(), "{sizes:?}");
+            let files = self.listed_files().await?;
+            ensure!(files.is_empty(), "{files:?}");
             Ok(())
         })
         .await;
     }
 
-    pub(super) async fn wait_for_erasure(self) {
+    pub async fn wait_for_erasure(self) {
         wait_long_for(async || {
             let list = self
                 .request(Method::GET, "/api/v1/erasures", json!({}))
@@ -186,4 +193,33 @@ impl Shop<'_> {
         })
         .await;
     }
+}
+
+/// Imports the history into a node's site, and returns its reports.
+pub async fn import_history(shop: Shop<'_>) -> Vec<Value> {
+    wait_for_latest_features(shop.node).await;
+    assert_eq!(shop.import(&history()), EVENTS);
+    // A live event ends the last imported hours.
+    send(shop.node, shop.token, 0).await;
+    shop.reports_with(EVENTS).await
+}
+
+/// Starts a node whose history is sealed, and returns it with its token and its reports.
+pub async fn sealed_node(environment: &[(&str, &str)]) -> (TestNode, String, Vec<Value>) {
+    let node = TestNode::start_with(tempdir().unwrap(), &[], environment);
+    node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
+        .await;
+    let token = node.token();
+    let shop = Shop {
+        node: &node,
+        token: &token,
+    };
+    let reports = import_history(shop).await;
+    shop.wait_until_sealed().await;
+    (node, token, reports)
+}
+
+pub async fn assert_reports(node: &TestNode, token: &str, expected: &[Value]) {
+    let events = expected[0][0]["metrics"][0].as_u64().unwrap();
+    assert!(Shop { node, token }.reports_with(events).await == expected);
 }
