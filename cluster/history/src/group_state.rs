@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use bytes::Bytes;
+use ringtail_partition::ManifestRevision;
 use tokio::time::Instant;
 
 use crate::{
@@ -28,8 +29,8 @@ pub(crate) struct GroupArchiverState {
     pub(crate) last_removal_check: Option<Instant>,
     /// Objects that have been scanned, kept until the result is recorded in the manifest.
     pub(crate) cleared: ClearedObjects,
-    /// The inputs of the last removal plan, if it was empty.
-    pub(crate) nothing_to_remove: Option<PlanInputs>,
+    /// The manifest's revision and the other inputs of the last removal plan that was empty.
+    pub(crate) nothing_to_remove: Option<(ManifestRevision, PlanInputs)>,
     /// The time of the last check for unreferenced objects.
     pub(crate) last_gc: Option<Instant>,
     pub(crate) listing: Option<Listing>,

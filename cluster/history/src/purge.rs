@@ -19,7 +19,7 @@ use crate::{
     group_state::{GroupArchiverState, has_interval_elapsed},
     own_thread::spawn_on_own_thread,
     proposal::ProposedChange,
-    removal_plan::{Candidate, PlanInputs, RemovalPlan},
+    removal_plan::{Candidate, PlanInputs, PlanScope, RemovalPlan},
 };
 
 /// The number of bytes read after which a round starts no further object. This bounds the delay for archiving the
@@ -134,16 +134,33 @@ impl Archiver {
         if self.partitions.is_splitting(group) {
             return Ok(RemovalPlan::default());
         }
+        let (revision, earlier) = group_state
+            .nothing_to_remove
+            .as_ref()
+            .map(|(revision, inputs)| (*revision, inputs))
+            .unzip();
+        let changes = || {
+            self.partitions
+                .changed_folders(group, revision.unwrap_or_default())
+        };
+        // The manifest must include every change up to the new revision, and the folders every change in the manifest.
+        let new_revision = changes()?.revision;
         let manifest = self.partitions.archive_manifest(group)?;
         let inputs = PlanInputs::new(&removals, &manifest);
-        if group_state.nothing_to_remove.as_ref() == Some(&inputs) {
+        if earlier == Some(&inputs) {
             return Ok(RemovalPlan::default());
         }
         group_state
             .cleared
             .retain(|path, _| manifest.objects.contains_key(path));
-        let plan = RemovalPlan::new(&removals, &manifest, &group_state.cleared);
-        group_state.nothing_to_remove = plan.is_empty().then_some(inputs);
+        let scope = match earlier.zip(changes()?.folders) {
+            Some((earlier, folders)) => PlanScope::after(earlier, &removals, folders),
+            None => PlanScope::complete(&removals),
+        };
+        let plan = RemovalPlan::new(&removals, &manifest, &group_state.cleared, &scope);
+        if plan.is_empty() {
+            group_state.nothing_to_remove = Some((new_revision, inputs));
+        }
         Ok(plan)
     }
 

@@ -9,7 +9,7 @@ use std::{
 
 use bytes::Bytes;
 use ringtail_archive::{ArchiveSelection, TableKind};
-use ringtail_partition::{ArchiveManifest, RemovalProgressMap};
+use ringtail_partition::{ArchiveManifest, RemovalProgressMap, folder_of};
 use ringtail_proto::{
     LogIndex, SiteId, UnixMillis,
     stored::{ArchiveObject, ArchiveTable, CarriedRemoval},
@@ -28,7 +28,7 @@ pub(crate) type ClearedObjects = BTreeMap<Bytes, BTreeMap<RemovalKey, UnixMillis
 
 /// The inputs of a plan, other than the cleared objects. Equal inputs give the same plan.
 pub(crate) struct PlanInputs {
-    removals: Vec<(RemovalKey, UnixMillis)>,
+    removals: BTreeMap<RemovalKey, UnixMillis>,
     archived: Option<LogIndex>,
     objects: Weak<BTreeMap<Bytes, ArchiveObject>>,
     progress: Weak<RemovalProgressMap>,
@@ -57,6 +57,55 @@ impl PartialEq for PlanInputs {
     }
 }
 
+/// The objects and removals that a plan compares. Objects are immutable, so the result of an earlier empty plan holds for all other pairs.
+pub(crate) struct PlanScope {
+    /// The removals that are compared with all objects.
+    removals: Vec<Removal>,
+    /// The folders whose objects are compared with all removals.
+    folders: BTreeSet<String>,
+}
+
+impl PlanScope {
+    pub(crate) fn complete(removals: &[Removal]) -> Self {
+        Self {
+            removals: removals.to_vec(),
+            folders: BTreeSet::new(),
+        }
+    }
+
+    /// Returns the scope after an empty plan with the inputs `earlier`. `folders` are those that have changed since.
+    pub(crate) fn after(
+        earlier: &PlanInputs,
+        removals: &[Removal],
+        folders: BTreeSet<String>,
+    ) -> Self {
+        // A plan compares nothing until the group has archived entries.
+        let was_compared = |it: &Removal| {
+            earlier.archived.is_some() && earlier.removals.get(&it.key()) == Some(&it.before)
+        };
+        // The completion of an erasure is a promise to a person, so it rests on a complete comparison.
+        let removals = removals
+            .iter()
+            .filter(|it| it.is_urgent || !was_compared(it));
+        Self {
+            removals: removals.cloned().collect(),
+            folders,
+        }
+    }
+
+    /// Returns the objects to compare, sorted by path.
+    fn objects<'a>(&self, manifest: &'a ArchiveManifest) -> Vec<&'a ArchiveObject> {
+        if !self.removals.is_empty() {
+            return manifest.objects.values().collect();
+        }
+        let in_folders = self.folders.iter().flat_map(|folder| {
+            let from_folder = manifest.objects.range(Bytes::from(folder.clone())..);
+            from_folder.take_while(|(path, _)| path.starts_with(folder.as_bytes()))
+        });
+        in_folders.map(|(_, object)| object).collect()
+    }
+}
+
 /// The work needed to remove all requested rows from the archive.
 #[derive(Default)]
 pub(crate) struct RemovalPlan {
@@ -78,6 +127,7 @@ impl RemovalPlan {
         removals: &[Removal],
         manifest: &ArchiveManifest,
         cleared: &ClearedObjects,
+        scope: &PlanScope,
     ) -> Self {
         let Some(archived) = manifest.archived else {
             return Self::default();
@@ -85,13 +135,18 @@ impl RemovalPlan {
         let latest = removals.iter().map(|it| it.before.0).max();
         // Sealed files follow the rows of the store instead.
         let objects = latest.into_iter().flat_map(|before| {
-            manifest
-                .objects
-                .values()
+            scope
+                .objects(manifest)
+                .into_iter()
                 .filter(move |it| it.first_ms < before && it.table() != ArchiveTable::Sealed)
         });
         let candidates = objects.filter_map(|object| {
             let cleared = cleared.get(&object.path);
+            let removals = if scope.folders.contains(&folder_of(&object.path)) {
+                removals
+            } else {
+                &scope.removals
+            };
             Candidate::new(object, removals, &manifest.removal_progress, cleared)
         });
         let candidates: Vec<Candidate> = candidates.collect();
@@ -255,10 +310,12 @@ mod tests {
             let of_path = BTreeMap::from([(removal.key(), removal.before)]);
             (Bytes::from_static(path.as_bytes()), of_path)
         });
+        let removals = std::slice::from_ref(&removal);
         let plan = RemovalPlan::new(
-            std::slice::from_ref(&removal),
+            removals,
             &manifest,
             &cleared.collect(),
+            &PlanScope::complete(removals),
         );
         let candidates = plan
             .candidates
@@ -275,6 +332,48 @@ mod tests {
             }
         });
         format!("{candidates}|{}", progress.collect::<String>())
+    }
+
+    #[test]
+    fn after_an_empty_plan_only_changed_folders_and_changed_removals_are_compared() {
+        let removal = |site, before, is_urgent| Removal {
+            site: SiteId(site),
+            name: 3,
+            before: UnixMillis(before),
+            rows: RemovedRows::EventsAndVisits,
+            is_urgent,
+        };
+        // Every object matches every removal, so the candidates show which pairs were compared.
+        let objects = ["a/1", "b/1", "b/2", "c/1"]
+            .map(|path| (path.into(), object(path, (1, 10), (100, 199))));
+        let manifest = ArchiveManifest {
+            objects: Arc::new(objects.into()),
+            archived: Some(LogIndex(10)),
+            ..ArchiveManifest::default()
+        };
+        let (unchanged, unarchived) = (
+            [removal(1, 150, false), removal(2, 150, false)],
+            ArchiveManifest::default(),
+        );
+        for (earlier, second, expected) in [
+            (&manifest, removal(2, 150, false), &[2, 2][..]),
+            (&manifest, removal(2, 160, false), &[1, 2, 2, 1]),
+            (&manifest, removal(3, 150, false), &[1, 2, 2, 1]),
+            (&manifest, removal(2, 150, true), &[1, 2, 2, 1]),
+            (&unarchived, removal(2, 150, false), &[2, 2, 2, 2]),
+        ] {
+            let removals = [removal(1, 150, false), second];
+            let scope = PlanScope::after(
+                &PlanInputs::new(&unchanged, earlier),
+                &removals,
+                ["b/".to_owned()].into(),
+            );
+            let plan = RemovalPlan::new(&removals, &manifest, &ClearedObjects::new(), &scope);
+            assert_eq!(
+                Vec::from_iter(plan.candidates.iter().map(|it| it.removals.len())),
+                expected
+            );
+        }
     }
 
     #[test]
