@@ -367,8 +367,14 @@ impl Partition {
         self: &Arc<Self>,
         site: SiteGeneration,
     ) -> Result<CheckpointSummary, PartitionError> {
-        self.request_checkpoint(site, self.node.checkpoint_pacing.admit_urgent().await)
-            .await
+        let written = self
+            .request_checkpoint(site, self.node.checkpoint_pacing.admit_urgent().await)
+            .await?;
+        // The site is clean now, so no round of maintenance would notice its new hours.
+        if written.has_hour_rollups {
+            self.roll_ups.lock().push(site);
+        }
+        Ok(written)
     }
 
     /// Writes a site on the blocking pool if there is a permit for that, and otherwise on the actor's thread.

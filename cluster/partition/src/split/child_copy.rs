@@ -233,9 +233,7 @@ impl ChildCopy {
             .missing_objects
             .retain(|it| missing.contains(it));
         for (site, _) in self.child.sites.statuses() {
-            if self.child.checkpoint_site(site).await?.has_hour_rollups {
-                self.child.roll_ups.lock().push(site);
-            }
+            self.child.checkpoint_site(site).await?;
         }
         self.child.store_durable_index().await.map(drop)
     }

@@ -14,9 +14,9 @@ use crate::{
         checkpointed_index::CheckpointedIndex, durable_index_row::DurableIndexRow,
         group_history::GroupHistory, retention_bound::RetentionBound,
     },
-    state::folder_changes::FolderChanges,
     state::{
         active_generations::{ActiveGenerations, is_complete},
+        folder_changes::FolderChanges,
         index_runs::IndexRuns,
         last_data_index::LastDataIndex,
         memberships::Memberships,

@@ -239,6 +239,26 @@ fn durable_index_advances_after_the_node_wide_log_byte_limit() {
 }
 
 #[test]
+fn a_requested_checkpoint_is_followed_by_rollups() {
+    run(async {
+        let world = World::new();
+        let process = world.start().await;
+        process.apply(world.log.append_events(&[add(1, 1)])).await;
+        process
+            .partition
+            .checkpoint_site(SiteGeneration::first(SiteId(1)))
+            .await
+            .unwrap();
+        let report = process.run_maintenance().await;
+        assert_eq!((report.checkpoints, report.roll_ups), (0, 1));
+        assert_eq!(
+            rolled_up_pages(&process.view(1).await.reader),
+            Some("1".to_owned())
+        );
+    });
+}
+
+#[test]
 fn remaining_rollups_run_in_later_rounds_and_an_idle_node_does_no_work() {
     run(async {
         let mut world = World::new();
