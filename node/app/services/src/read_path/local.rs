@@ -116,7 +116,7 @@ impl LocalReplicas {
     /// index.
     pub async fn applied(&self, group: GroupId) -> Result<LogIndex, ApiError> {
         let (group, _) = self.checked_replica(group, Freshness::Fresh).await?;
-        catch_up(&group, LogIndex(0)).await?;
+        catch_up(&group, LogIndex(0), CATCH_UP_TIMEOUT).await?;
         let applied = *group.watch_applied().borrow();
         Ok(applied.map(|position| position.index).unwrap_or_default())
     }
@@ -156,7 +156,8 @@ impl LocalReplicas {
         read_position: ReadPosition,
     ) -> Result<(), ApiError> {
         let group = self.group(site)?;
-        catch_up(&group, read_position.index).await?;
+        // A follower may still be applying a large import. After a failure, the client would send it again and see only duplicates.
+        catch_up(&group, read_position.index, SMALL_READ_TIMEOUT).await?;
         self.partitions.checkpoint_site(site).await?;
         Ok(())
     }
@@ -178,7 +179,7 @@ impl LocalReplicas {
 }
 
 /// Waits until the replica has applied `index` and all entries that it knows to be committed.
-async fn catch_up(group: &Group, index: LogIndex) -> Result<(), ApiError> {
+async fn catch_up(group: &Group, index: LogIndex, limit: Duration) -> Result<(), ApiError> {
     let committed = committed_index(group);
     if index.0.saturating_sub(committed.0) > AHEAD_ENTRIES_MAX {
         return Err(replica_unavailable(
@@ -186,7 +187,7 @@ async fn catch_up(group: &Group, index: LogIndex) -> Result<(), ApiError> {
             "is too far behind the consistency token",
         ));
     }
-    wait_until_applied(group, committed.max(index), CATCH_UP_TIMEOUT).await
+    wait_until_applied(group, committed.max(index), limit).await
 }
 
 /// Like [`catch_up`], but if any replica may serve the read, an overloaded one only has to apply `index`. Returns false
@@ -198,7 +199,9 @@ async fn catch_up_for_read(
 ) -> Result<bool, ApiError> {
     let committed = committed_index(group);
     if freshness == Freshness::Fresh || index > committed {
-        return catch_up(group, index).await.map(|()| true);
+        return catch_up(group, index, CATCH_UP_TIMEOUT)
+            .await
+            .map(|()| true);
     }
     // A replica that has applied nothing would report an empty site.
     let required = index.max(committed.min(LogIndex(1)));
