@@ -213,3 +213,48 @@ fn purge_without_enough_space_fails_and_leaves_the_store_usable() {
     });
     rows.check(&*group);
 }
+
+#[test]
+fn a_replacement_that_fills_the_disk_keeps_the_old_rows_and_can_be_repeated() {
+    let Some(disk) = SmallDisk::mount(DISK_MEGABYTES) else {
+        return;
+    };
+    // Without a reserve, the write of a table fails instead of the check before it.
+    let options = EmbeddedOptions {
+        disk_reserve_bytes: 0,
+        ..EmbeddedOptions::default()
+    };
+    let store = EmbeddedStore::open(&disk.path().join("store"), options).unwrap();
+    let (group, old_key, value) = (GroupId(1), GroupKey::named("applied"), Rows::new().value(1));
+    let read = |store: &EmbeddedStore, key: &GroupKey| {
+        store.group(group).unwrap().snapshot().get(key).unwrap()
+    };
+    store.group(group).unwrap().commit(applied("old")).unwrap();
+    store.persist().unwrap();
+    let keys = Vec::from_iter(
+        (0..400_u16).map(|row| GroupKey::Group(Bytes::copy_from_slice(&row.to_be_bytes()))),
+    );
+    let replace = || {
+        let mut replacement = store.replace_group(group)?;
+        for key in &keys {
+            replacement.put(vec![(key.encode(), value.clone())])?;
+        }
+        replacement.finish()
+    };
+
+    // The first table fits, and the second does not.
+    disk.fill(12 << 20);
+    assert!(is_full(&replace()));
+    assert_eq!(read(&store, &old_key).unwrap(), "old");
+    assert_eq!(read(&store, &keys[0]), None);
+
+    disk.clear();
+    wait_while(|| is_full(&replace()));
+    drop(store);
+    let store = open(&disk.path().join("store"));
+    assert_eq!(read(&store, &old_key), None);
+    assert!(
+        keys.iter()
+            .all(|key| read(&store, key).as_ref() == Some(&value))
+    );
+}
