@@ -2,7 +2,6 @@
 
 use std::{
     collections::BTreeMap,
-    net::TcpListener,
     path::Path,
     time::{Duration, Instant},
 };
@@ -231,13 +230,9 @@ impl NodeFixture {
 
 /// Returns distinct loopback addresses on which no process listens.
 pub(super) fn free_addresses(count: usize) -> anyhow::Result<Vec<String>> {
-    // Bind all ports before releasing any, so that none is returned twice.
-    let bound = (0..count).map(|_| TcpListener::bind("127.0.0.1:0"));
-    let bound: Vec<TcpListener> = bound.collect::<Result<_, _>>()?;
-    let addresses = bound
-        .iter()
-        .map(|bound| Ok(bound.local_addr()?.to_string()));
-    addresses.collect()
+    (0..count)
+        .map(|_| Ok(ringtail_harness::process::reserve_address()?))
+        .collect()
 }
 
 /// Returns `environment` together with the variables that disable rate limits.

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The commit from which `ring_upgrade` starts. Change it with each release.
-const RELEASED_COMMIT: &str = "1be716b";
+const RELEASED_COMMIT: &str = "7d3af69";
 
 /// Runs the named benchmarks, or all of them if none is named.
 pub(crate) fn bench(workspace: &Workspace, figures: &[String]) -> anyhow::Result<()> {
