@@ -52,6 +52,16 @@ pub async fn wait_for_latest_features(node: &TestNode) {
     .await;
 }
 
+/// Waits until every group has its preferred leader, and returns the ring status. Leaders move there 15 seconds after a node joins, which
+/// would otherwise happen at an arbitrary point of a test.
+pub async fn wait_for_preferred_leaders(node: &TestNode, token: &str) -> Value {
+    wait_for_ring(node, token, "led by the preferred nodes", |ring| {
+        let mut groups = ring["groups"].as_array().unwrap().iter();
+        groups.all(|group| group["leader"] == group["target"][0])
+    })
+    .await
+}
+
 /// Returns whether every group has a leader and `voters` voters, and no move is in progress.
 pub fn is_converged(ring: &Value, voters: usize) -> bool {
     let groups = ring["groups"].as_array().unwrap();

@@ -77,25 +77,21 @@ impl Shop<'_> {
         String::from_utf8(output.stdout).unwrap()
     }
 
-    /// Imports events, and returns the number of new ones.
-    pub fn import(self, events: &[Value]) -> u64 {
+    /// Imports events. The receipt is not checked, because it counts the events of a repeated upload as duplicates.
+    pub fn import(self, events: &[Value]) {
         let file = tempfile::NamedTempFile::with_suffix(".jsonl").unwrap();
         fs::write(
             &file,
             Vec::from_iter(events.iter().map(Value::to_string)).join("\n") + "\n",
         )
         .unwrap();
-        let receipt = self.run(&[
+        self.run(&[
             "import",
             "events",
             "--site",
             SITE,
-            "--json",
             file.path().to_str().unwrap(),
         ]);
-        serde_json::from_str::<Value>(&receipt).unwrap()["accepted"]
-            .as_u64()
-            .unwrap()
     }
 
     pub async fn request(self, method: Method, path: &str, body: Value) -> anyhow::Result<Value> {
@@ -174,6 +170,40 @@ impl Shop<'_> {
         .await;
     }
 
+    /// Waits until a node of a ring has the files of both months and has begun to use them. A follower may use only a part of a file,
+    /// because each replica computes its own rollups.
+    pub async fn wait_until_adopted(self) {
+        wait_for(async || {
+            let (files, archive) = (self.listed_files().await?, self.node.path("archive"));
+            ensure!(
+                files.len() >= 2 && files.keys().all(|path| archive.join(path).exists()),
+                "{files:?}"
+            );
+            ensure!(
+                self.node
+                    .prometheus_value("ringtail_sealed_bytes_total")
+                    .await
+                    > 0
+            );
+            Ok(())
+        })
+        .await;
+    }
+
+    /// Builds a new generation of the site and switches to it.
+    pub async fn reprocess(self) {
+        self.run(&["reprocess", "--site", SITE]);
+        // The first command does not wait for a replica that was too busy to report its progress.
+        wait_for(async || {
+            let output = self
+                .node
+                .cli_as(self.token, &["reprocess", "switch", "--site", SITE]);
+            ensure!(output.status.success(), "{output:?}");
+            Ok(())
+        })
+        .await;
+    }
+
     pub async fn wait_until_no_file_is_listed(self) {
         wait_for(async || {
             let files = self.listed_files().await?;
@@ -198,7 +228,7 @@ impl Shop<'_> {
 /// Imports the history into a node's site, and returns its reports.
 pub async fn import_history(shop: Shop<'_>) -> Vec<Value> {
     wait_for_latest_features(shop.node).await;
-    assert_eq!(shop.import(&history()), EVENTS);
+    shop.import(&history());
     // A live event ends the last imported hours.
     send(shop.node, shop.token, 0).await;
     shop.reports_with(EVENTS).await

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::support::{
     Host, TestNode, WITHOUT_ARCHIVE, failed_start_in,
     ring::{SITE, ring_of_three_with, send, wait_for_count},
+    sealed_shop::Shop,
     wait_for,
 };
 use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
@@ -70,7 +71,9 @@ async fn archived_ring_of_three(environment: &[(&str, &str)]) -> (Vec<TestNode>,
     for number in 0..30 {
         send(&nodes[number as usize % 3], &token, number).await;
     }
-    wait_until_archived(&nodes, &token, 30).await;
+    // An event that is sent again after a change of leader is also archived as a duplicate.
+    wait_for_count(&nodes[0], &token, 30).await;
+    crate::subscribe::wait_until_archived(&nodes, &token, 30).await;
     (nodes, token)
 }
 
@@ -187,7 +190,7 @@ async fn archived_objects_are_copied_to_every_node() {
             let named: BTreeSet<String> = named.collect();
             let held = files(&node.path("archive"));
             ensure!(
-                rows_of(&archive, "events") == 30 && held.is_superset(&named),
+                rows_of(&archive, "events") >= 30 && held.is_superset(&named),
                 "{held:?} of {named:?}"
             );
             Ok(())
@@ -304,17 +307,12 @@ async fn nodes_of_a_ring_can_share_a_bucket() {
         let verified = call_api(node, &token, Method::POST, "/api/v1/archive/verify").await;
         assert_eq!(verified["wrong"], json!(0), "{verified:#}");
     }
-    for arguments in [
-        &["reprocess", "--site", SITE][..],
-        &["reprocess", "switch", "--site", SITE],
-    ] {
-        let done = nodes[1].cli_as(&token, arguments);
-        assert!(
-            done.status.success(),
-            "{}",
-            String::from_utf8_lossy(&done.stderr)
-        );
+    Shop {
+        node: &nodes[1],
+        token: &token,
     }
+    .reprocess()
+    .await;
     for node in &nodes {
         wait_for_count(node, &token, 30).await;
     }

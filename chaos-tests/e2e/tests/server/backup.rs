@@ -20,7 +20,7 @@ use crate::support::{
     PARTITIONS, TestNode,
     ring::{
         BROWSER, POLL_INTERVAL, SITE, beacon, count, is_converged, send, wait_for_count,
-        wait_for_latest_features, wait_for_ring,
+        wait_for_latest_features, wait_for_ring, wait_until,
     },
     ringtail, wait_for,
 };
@@ -231,15 +231,16 @@ async fn backup_under_traffic_restores_to_its_recorded_indexes_in_a_ring_of_anot
         while sent.load(Ordering::Relaxed) < 200 {
             sleep(POLL_INTERVAL).await;
         }
-        let (before, backup) = (
-            sent.load(Ordering::Relaxed),
-            back_up(&nodes[1], &token, &bucket.url).await,
-        );
+        // An acknowledged event may still be in a spool, which a backup does not include.
+        let before = sent.load(Ordering::Relaxed);
+        wait_until(async || count(&nodes[1], &token).await >= Some(before)).await;
+        let backup = back_up(&nodes[1], &token, &bucket.url).await;
         is_over.store(true, Ordering::Relaxed);
         (before, backup)
     };
     let ((), (before, backup)) = tokio::join!(sending, backing_up);
     let sent = sent.into_inner();
+    wait_for_count(&nodes[0], &token, sent).await;
 
     let of_site = hashes(&nodes[0], &token).await;
     let has_site = |sites: &Value| !sites.as_object().unwrap().is_empty();

@@ -10,6 +10,7 @@ use std::{
     time::Duration,
 };
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use ringtail_testkit::{
     assert_wording,
@@ -22,10 +23,11 @@ use tokio::{task::block_in_place, time::sleep};
 use crate::support::{
     TestNode, binary_command, failed_start_in,
     ring::{
-        BROWSER, SITE, beacon, ring_of_three_with, send, send_to, wait_for_count, wait_for_ring,
-        wait_until,
+        BROWSER, SITE, beacon, ring_of_three_with, send, send_to, wait_for_count,
+        wait_for_preferred_leaders, wait_for_ring, wait_until,
     },
-    serve,
+    sealed_shop::Shop,
+    serve, wait_for,
 };
 
 /// Settings with which events reach the archive within seconds, and the credentials of the test bucket.
@@ -35,6 +37,10 @@ const ARCHIVING: &[(&str, &str)] = &[
     ("AWS_ACCESS_KEY_ID", "key"),
     ("AWS_SECRET_ACCESS_KEY", SECRET),
 ];
+
+/// The number of extra rows that an archive may have. A node sends an event again if it does not know whether it was committed, and
+/// the archive keeps the duplicate.
+const RESENT_EVENTS_MAX: u64 = 3;
 
 fn recover_command(survivors: &[&TempDir], target: &TempDir, arguments: &[&str]) -> Command {
     let mut command = binary_command();
@@ -84,13 +90,17 @@ async fn metric(node: &TestNode, token: &str, site: &str, name: &str) -> Option<
 
 /// Waits until the node's archive holds intact files with this many events.
 async fn wait_until_archived(node: &TestNode, token: &str, events: u64) {
-    wait_until(async || {
+    wait_for(async || {
         let output = block_in_place(|| node.cli_as(token, &["archive", "verify", "--json"]));
         let checked: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         let objects = checked["objects"].as_array().into_iter().flatten();
         let objects = objects.filter(|object| object["table"] == "events");
         let rows: u64 = objects.map(|object| object["rows"].as_u64().unwrap()).sum();
-        checked["wrong"] == 0 && rows == events
+        ensure!(
+            checked["wrong"] == 0 && (events..=events + RESENT_EVENTS_MAX).contains(&rows),
+            "expected {events} events, found {rows}: {checked}"
+        );
+        Ok(())
     })
     .await;
 }
@@ -114,6 +124,8 @@ async fn wait_until_replicated(node: &TestNode, token: &str) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn one_survivor_of_three_keeps_everything_and_the_old_members_are_fenced() {
     let (mut nodes, token) = ring_of_three_with(ARCHIVING).await;
+    // The survivor then leads the site, and also appends a spooled event to its log.
+    wait_for_preferred_leaders(&nodes[0], &token).await;
     let key = json!({"site": SITE, "scope": "read"});
     let key = nodes[0].admin(Method::POST, "/api/v1/keys", key).await;
     beacon(&nodes[0], BROWSER, 1).await;
@@ -174,6 +186,14 @@ async fn one_survivor_of_three_keeps_everything_and_the_old_members_are_fenced()
     wait_for_count(&node, &token, 39).await;
     assert_eq!(metric(&node, &token, SITE, "visitors").await, Some(8));
     wait_until_archived(&node, &token, 44).await;
+    // A replay shows that no duplicate has made up for a missing event.
+    Shop {
+        node: &node,
+        token: &token,
+    }
+    .reprocess()
+    .await;
+    wait_for_count(&node, &token, 39).await;
     let revoked = key["secret"].as_str();
     let (status, _) = node.send(Method::GET, "/api/v1/sites", revoked, "").await;
     assert_eq!(status, StatusCode::UNAUTHORIZED);

@@ -49,7 +49,7 @@ async fn a_ring_seals_its_existing_history_and_erases_from_it() {
     let nodes = restart_all(nodes, &sealing_after("35"), |_, _| {}).await;
     let search = DataSearch::new(&[PRIVATE_PAGE], &[]);
     for node in &nodes {
-        Shop { node, token }.wait_until_sealed().await;
+        Shop { node, token }.wait_until_adopted().await;
         assert_reports(node, token, &unsealed).await;
         assert!(!search.find(&node.path("archive/v1/sealed")).is_empty());
     }
@@ -59,7 +59,7 @@ async fn a_ring_seals_its_existing_history_and_erases_from_it() {
         token,
     };
     let late = [&history()[..100], &[view("02-10T10:05", "late", "/late")]].concat();
-    assert_eq!(shop.import(&late), 1);
+    shop.import(&late);
     shop.reports_with(EVENTS + 1).await;
     shop.request(
         Method::POST,
@@ -77,8 +77,7 @@ async fn a_ring_seals_its_existing_history_and_erases_from_it() {
     shop.run(&["verify"]);
 
     // A replay of the archive is independent of the sealed files.
-    shop.run(&["reprocess", "--site", SITE]);
-    shop.run(&["reprocess", "switch", "--site", SITE]);
+    shop.reprocess().await;
     assert_reports(&nodes[1], token, &erased).await;
 }
 

@@ -23,7 +23,8 @@ use crate::{
         PARTITIONS, TestNode,
         data_search::DataSearch,
         ring::{
-            SITE, TIMEOUT, count, ring_of_three_with, send, send_to, try_to_send_to, wait_for_count,
+            SITE, TIMEOUT, count, ring_of_three_with, send, send_to, try_to_send_to,
+            wait_for_count, wait_for_preferred_leaders,
         },
         sealed_shop::{EVENTS, PRIVATE_PAGE, Shop, assert_reports, import_history, sealed_node},
         wait_for, wait_long_for,
@@ -203,7 +204,14 @@ async fn events_reports_and_subscriptions_continue_through_a_split() {
 async fn a_node_that_missed_a_split_keeps_nothing_of_a_person_who_is_erased_afterwards() {
     let environment = sealing_after("35");
     let (mut nodes, token) = ring_of_three_with(&environment).await;
-    let (token, absent) = (&token, nodes.pop().unwrap());
+    // A leader could stop with the only copy of its newest file, so a follower is stopped.
+    let ring = wait_for_preferred_leaders(&nodes[0], &token).await;
+    let follower = if ring["groups"][parent() as usize]["leader"] == 3 {
+        1
+    } else {
+        2
+    };
+    let (token, absent) = (&token, nodes.remove(follower));
     let shop = Shop {
         node: &nodes[0],
         token,
@@ -214,7 +222,7 @@ async fn a_node_that_missed_a_split_keeps_nothing_of_a_person_who_is_erased_afte
         node: &absent,
         token,
     }
-    .wait_until_sealed()
+    .wait_until_adopted()
     .await;
     let (address, data, search) = (
         absent.peer.clone(),
@@ -269,8 +277,7 @@ async fn a_node_that_missed_a_split_keeps_nothing_of_a_person_who_is_erased_afte
         assert_eq!(search.find(node.data.path()), []);
         assert_reports(node, token, &erased).await;
     }
-    shop.run(&["reprocess", "--site", SITE]);
-    shop.run(&["reprocess", "switch", "--site", SITE]);
+    shop.reprocess().await;
     assert_reports(shop.node, token, &erased).await;
 }
 

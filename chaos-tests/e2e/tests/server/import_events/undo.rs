@@ -6,7 +6,9 @@ use serde_json::Value;
 use tokio_postgres::NoTls;
 
 use super::{ImportSite, counts};
-use crate::support::ring::{BROWSER, ring_of_three_with, wait_for_latest_features, wait_until};
+use crate::support::ring::{
+    BROWSER, ring_of_three_with, wait_for_latest_features, wait_for_preferred_leaders, wait_until,
+};
 
 const FIRST: &str = "time,url,visitor\n2024-03-01 10:00,/first,a\n2024-03-02 10:00,/both,b\n";
 const SECOND: &str = "time,url,visitor\n2024-03-02 10:00,/both,b\n2024-03-03 10:00,/second,c\n";
@@ -54,6 +56,7 @@ async fn assert_pages(site: ImportSite<'_>, expected: &[&str]) {
 async fn undone_import_is_gone_everywhere_and_can_be_imported_again() {
     let (nodes, token) = ring_of_three_with(&[("RINGTAIL_ARCHIVE", "own")]).await;
     wait_for_latest_features(&nodes[0]).await;
+    wait_for_preferred_leaders(&nodes[0], &token).await;
     let site = ImportSite::add(&nodes[0], &token, "undo.test").await;
     let log = format!(
         "203.0.113.1 - - [04/Mar/2024:09:00:00 +0000] \"GET /log HTTP/1.1\" 200 5 \"-\" \"{BROWSER}\"\n"
@@ -133,6 +136,7 @@ async fn undone_import_is_gone_everywhere_and_can_be_imported_again() {
 async fn a_small_import_is_undone_without_rebuilding_the_site() {
     let (nodes, token) = ring_of_three_with(&[("RINGTAIL_ARCHIVE", "own")]).await;
     wait_for_latest_features(&nodes[0]).await;
+    wait_for_preferred_leaders(&nodes[0], &token).await;
     let site = ImportSite::add(&nodes[0], &token, "undo.test").await;
     let mistake = "time,url,visitor\n2024-03-01 09:55,/mistake,a\n2024-04-01 10:00,/other,d\n";
     for (name, content) in [

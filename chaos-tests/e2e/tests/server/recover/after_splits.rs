@@ -44,21 +44,20 @@ async fn lost_children_come_from_a_backup_of_their_ancestor_with_their_sealed_hi
         ring["plan"]["done"] == true && groups.any(|group| group["voters"] == json!([2]))
     })
     .await;
-    // Each partition has one replica, so it is lost in one of the two recoveries.
-    for survivor in [first.kill(), second.kill()] {
-        let (directory, _) = recovered(&[&survivor], &["--backups", &url(backups.path())]);
-        // Without its archive, the node cannot finish the division.
-        let stalled = TestNode::start_with(directory, &[], &[("RINGTAIL_ARCHIVE", "none")]);
-        let (status, refusal) = stalled
-            .send(
-                Method::POST,
-                "/api/v1/ring/tokens",
-                Some(token),
-                "{}".to_owned(),
-            )
-            .await;
-        assert_eq!(status, 409, "{refusal}");
-        let node = &TestNode::start_with(stalled.kill(), &[], &environment);
+    // Each partition has one replica, but the first node may not have deleted those that have moved yet.
+    for (survivor, lacks_children) in [(first.kill(), false), (second.kill(), true)] {
+        let (mut directory, report) = recovered(&[&survivor], &["--backups", &url(backups.path())]);
+        let mut children = report["groups"].as_array().unwrap()[2..].iter();
+        if lacks_children || children.any(|it| it["source"] != "node 1") {
+            // Without its archive, the node cannot finish the division.
+            let stalled = TestNode::start_with(directory, &[], &[("RINGTAIL_ARCHIVE", "none")]);
+            let (status, refusal) = stalled
+                .send(Method::POST, "/api/v1/ring/tokens", Some(token), "{}")
+                .await;
+            assert_eq!(status, 409, "{refusal} after {report}");
+            directory = stalled.kill();
+        }
+        let node = &TestNode::start_with(directory, &[], &environment);
         for site in &sites {
             send_to(node, token, site, 1).await;
             assert_eq!(
