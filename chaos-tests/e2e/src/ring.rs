@@ -205,6 +205,19 @@ pub async fn count(node: &TestNode, token: &str) -> Option<u64> {
     report["results"][0]["metrics"][0].as_u64()
 }
 
+/// Rebuilds a site from its archive and switches to the new generation.
+pub async fn reprocess(node: &TestNode, token: &str, site: &str) {
+    let built = node.cli_as(token, &["reprocess", "--site", site]);
+    assert!(built.status.success(), "{built:?}");
+    // The first command does not wait for a replica that was too busy to report its progress.
+    wait_for(async || {
+        let switched = node.cli_as(token, &["reprocess", "switch", "--site", site]);
+        ensure!(switched.status.success(), "{switched:?}");
+        Ok(())
+    })
+    .await;
+}
+
 /// Waits until a node counts exactly `expected` page views, and panics if it counts more.
 pub async fn wait_for_count(node: &TestNode, token: &str, expected: u64) {
     wait_for(async || {

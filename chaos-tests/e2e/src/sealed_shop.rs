@@ -190,20 +190,6 @@ impl Shop<'_> {
         .await;
     }
 
-    /// Builds a new generation of the site and switches to it.
-    pub async fn reprocess(self) {
-        self.run(&["reprocess", "--site", SITE]);
-        // The first command does not wait for a replica that was too busy to report its progress.
-        wait_for(async || {
-            let output = self
-                .node
-                .cli_as(self.token, &["reprocess", "switch", "--site", SITE]);
-            ensure!(output.status.success(), "{output:?}");
-            Ok(())
-        })
-        .await;
-    }
-
     pub async fn wait_until_no_file_is_listed(self) {
         wait_for(async || {
             let files = self.listed_files().await?;

@@ -143,7 +143,7 @@ impl Archiver {
             self.partitions
                 .changed_folders(group, revision.unwrap_or_default())
         };
-        // The manifest must include every change up to the new revision, and the folders every change in the manifest.
+        // The revision is read before the manifest and the folders after it, so that no concurrent change is missed.
         let new_revision = changes()?.revision;
         let manifest = self.partitions.archive_manifest(group)?;
         let inputs = PlanInputs::new(&removals, &manifest);

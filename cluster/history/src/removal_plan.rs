@@ -83,7 +83,7 @@ impl PlanScope {
         let was_compared = |it: &Removal| {
             earlier.archived.is_some() && earlier.removals.get(&it.key()) == Some(&it.before)
         };
-        // The completion of an erasure is a promise to a person, so it rests on a complete comparison.
+        // Erasures are compared with all objects, so that their completion does not depend on change tracking.
         let removals = removals
             .iter()
             .filter(|it| it.is_urgent || !was_compared(it));

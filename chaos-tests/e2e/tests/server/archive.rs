@@ -9,8 +9,7 @@ use serde_json::{Value, json};
 
 use crate::support::{
     Host, TestNode, WITHOUT_ARCHIVE, failed_start_in,
-    ring::{SITE, ring_of_three_with, send, wait_for_count},
-    sealed_shop::Shop,
+    ring::{SITE, reprocess, ring_of_three_with, send, wait_for_count},
     wait_for,
 };
 use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
@@ -307,12 +306,7 @@ async fn nodes_of_a_ring_can_share_a_bucket() {
         let verified = call_api(node, &token, Method::POST, "/api/v1/archive/verify").await;
         assert_eq!(verified["wrong"], json!(0), "{verified:#}");
     }
-    Shop {
-        node: &nodes[1],
-        token: &token,
-    }
-    .reprocess()
-    .await;
+    reprocess(&nodes[1], &token, SITE).await;
     for node in &nodes {
         wait_for_count(node, &token, 30).await;
     }

@@ -30,7 +30,7 @@ use crate::support::{
     TestNode,
     duckdb::duckdb,
     http_client,
-    ring::{ring_of_three_with, wait_for_ring},
+    ring::{reprocess, ring_of_three_with, wait_for_preferred_leaders, wait_for_ring},
     wait_for,
 };
 use fields::OracleSite;
@@ -113,7 +113,7 @@ async fn compare(divisor: usize) {
     orders.check(&nodes[2], &token).await;
 
     for site in [SHOP, SAMPLE, orders::SITE] {
-        reprocess(&nodes[0], site);
+        reprocess(&nodes[0], &token, site).await;
     }
     check("a reprocessed site", &nodes[0], &token, quarters[3]).await;
     orders.check(&nodes[0], &token).await;
@@ -136,15 +136,8 @@ async fn start_ring() -> (Vec<TestNode>, String) {
         })
         .await;
     }
+    wait_for_preferred_leaders(&nodes[0], &token).await;
     (nodes, token)
-}
-
-/// Rebuilds a site from its archive and switches to the new generation.
-fn reprocess(node: &TestNode, site: &str) {
-    for step in [&["reprocess"][..], &["reprocess", "switch"]] {
-        let output = node.cli(&[step, &["--site", site]].concat());
-        assert!(output.status.success(), "{output:?}");
-    }
 }
 
 /// Creates a site with goals and several days of events, in a time zone where the current hour is [`LAST_HOUR`].

@@ -5,6 +5,7 @@ mod after_splits;
 use std::{
     collections::BTreeSet,
     fs,
+    ops::RangeInclusive,
     path::Path,
     process::{Command, Output, Stdio},
     time::Duration,
@@ -23,10 +24,9 @@ use tokio::{task::block_in_place, time::sleep};
 use crate::support::{
     TestNode, binary_command, failed_start_in,
     ring::{
-        BROWSER, SITE, beacon, ring_of_three_with, send, send_to, wait_for_count,
+        BROWSER, SITE, beacon, reprocess, ring_of_three_with, send, send_to, wait_for_count,
         wait_for_preferred_leaders, wait_for_ring, wait_until,
     },
-    sealed_shop::Shop,
     serve, wait_for,
 };
 
@@ -37,10 +37,6 @@ const ARCHIVING: &[(&str, &str)] = &[
     ("AWS_ACCESS_KEY_ID", "key"),
     ("AWS_SECRET_ACCESS_KEY", SECRET),
 ];
-
-/// The number of extra rows that an archive may have. A node sends an event again if it does not know whether it was committed, and
-/// the archive keeps the duplicate.
-const RESENT_EVENTS_MAX: u64 = 3;
 
 fn recover_command(survivors: &[&TempDir], target: &TempDir, arguments: &[&str]) -> Command {
     let mut command = binary_command();
@@ -88,8 +84,9 @@ async fn metric(node: &TestNode, token: &str, site: &str, name: &str) -> Option<
     sent.await.1["results"][0]["metrics"][0].as_u64()
 }
 
-/// Waits until the node's archive holds intact files with this many events.
-async fn wait_until_archived(node: &TestNode, token: &str, events: u64) {
+/// Waits until the node's archive holds intact files with a number of events in this range. A node of a ring sends an event
+/// again if it does not know whether it was committed, and the archive keeps the duplicate.
+async fn wait_until_archived(node: &TestNode, token: &str, events: RangeInclusive<u64>) {
     wait_for(async || {
         let output = block_in_place(|| node.cli_as(token, &["archive", "verify", "--json"]));
         let checked: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
@@ -97,8 +94,8 @@ async fn wait_until_archived(node: &TestNode, token: &str, events: u64) {
         let objects = objects.filter(|object| object["table"] == "events");
         let rows: u64 = objects.map(|object| object["rows"].as_u64().unwrap()).sum();
         ensure!(
-            checked["wrong"] == 0 && (events..=events + RESENT_EVENTS_MAX).contains(&rows),
-            "expected {events} events, found {rows}: {checked}"
+            checked["wrong"] == 0 && events.contains(&rows),
+            "expected {events:?} events, found {rows}: {checked}"
         );
         Ok(())
     })
@@ -124,7 +121,7 @@ async fn wait_until_replicated(node: &TestNode, token: &str) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn one_survivor_of_three_keeps_everything_and_the_old_members_are_fenced() {
     let (mut nodes, token) = ring_of_three_with(ARCHIVING).await;
-    // The survivor then leads the site, and also appends a spooled event to its log.
+    // The survivor must lead the site, so that the test covers an event that is in both its spool and its log.
     wait_for_preferred_leaders(&nodes[0], &token).await;
     let key = json!({"site": SITE, "scope": "read"});
     let key = nodes[0].admin(Method::POST, "/api/v1/keys", key).await;
@@ -132,7 +129,7 @@ async fn one_survivor_of_three_keeps_everything_and_the_old_members_are_fenced()
     for number in 1..20 {
         send(&nodes[0], &token, number).await;
     }
-    wait_until_archived(&nodes[2], &token, 20).await;
+    wait_until_archived(&nodes[2], &token, 20..=23).await;
     let revocation = format!("/api/v1/keys/{}", key["id"].as_str().unwrap());
     nodes[0].admin(Method::DELETE, &revocation, json!({})).await;
     for number in 20..30 {
@@ -185,14 +182,9 @@ async fn one_survivor_of_three_keeps_everything_and_the_old_members_are_fenced()
     }
     wait_for_count(&node, &token, 39).await;
     assert_eq!(metric(&node, &token, SITE, "visitors").await, Some(8));
-    wait_until_archived(&node, &token, 44).await;
-    // A replay shows that no duplicate has made up for a missing event.
-    Shop {
-        node: &node,
-        token: &token,
-    }
-    .reprocess()
-    .await;
+    wait_until_archived(&node, &token, 44..=50).await;
+    // The row count allows duplicates, so a replay checks that no event is missing.
+    reprocess(&node, &token, SITE).await;
     wait_for_count(&node, &token, 39).await;
     let revoked = key["secret"].as_str();
     let (status, _) = node.send(Method::GET, "/api/v1/sites", revoked, "").await;
@@ -234,7 +226,7 @@ async fn check_backup_of_survivor(is_archived: bool) {
     let (mut nodes, token) = ring_of_three_with(if is_archived { ARCHIVING } else { &[] }).await;
     for number in 0..20 {
         if is_archived && number == 10 {
-            wait_until_archived(&nodes[2], &token, 10).await;
+            wait_until_archived(&nodes[2], &token, 10..=13).await;
         }
         send(&nodes[0], &token, number).await;
     }
@@ -422,7 +414,7 @@ async fn archive_in_a_bucket_is_copied_to_an_unused_location() {
     let [old, new] = ["old", "new"].map(|prefix| format!("s3://{BUCKET}/{prefix}?{at}"));
     let (node, token) =
         node_with_events(&[ARCHIVING, &[("RINGTAIL_ARCHIVE", &old)]].concat()).await;
-    wait_until_archived(&node, &token, 5).await;
+    wait_until_archived(&node, &token, 5..=5).await;
     let owner = node.cluster_id();
     let (data, target) = (node.kill(), tempdir().unwrap());
     assert_exit(&recover(&[&data], &target, &["--yes"]), 2, "--old-archive");
@@ -447,7 +439,7 @@ async fn archive_in_a_bucket_is_copied_to_an_unused_location() {
         &[],
         &[ARCHIVING, &[("RINGTAIL_ARCHIVE", &new)]].concat(),
     );
-    wait_until_archived(&node, &token, 5).await;
+    wait_until_archived(&node, &token, 5..=5).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

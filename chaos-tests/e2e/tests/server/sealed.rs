@@ -18,7 +18,9 @@ use crate::{
     support::{
         TestNode,
         data_search::DataSearch,
-        ring::{SITE, is_converged, restart_all, ring_of_three_with, send, wait_for_ring},
+        ring::{
+            SITE, is_converged, reprocess, restart_all, ring_of_three_with, send, wait_for_ring,
+        },
         sealed_shop::{
             EVENTS, PRIVATE_PAGE, Shop, assert_reports, history, import_history, sealed_files,
             sealed_node, view,
@@ -77,7 +79,7 @@ async fn a_ring_seals_its_existing_history_and_erases_from_it() {
     shop.run(&["verify"]);
 
     // A replay of the archive is independent of the sealed files.
-    shop.reprocess().await;
+    reprocess(shop.node, token, SITE).await;
     assert_reports(&nodes[1], token, &erased).await;
 }
 

@@ -23,7 +23,7 @@ use crate::{
         PARTITIONS, TestNode,
         data_search::DataSearch,
         ring::{
-            SITE, TIMEOUT, count, ring_of_three_with, send, send_to, try_to_send_to,
+            SITE, TIMEOUT, count, reprocess, ring_of_three_with, send, send_to, try_to_send_to,
             wait_for_count, wait_for_preferred_leaders,
         },
         sealed_shop::{EVENTS, PRIVATE_PAGE, Shop, assert_reports, import_history, sealed_node},
@@ -277,7 +277,7 @@ async fn a_node_that_missed_a_split_keeps_nothing_of_a_person_who_is_erased_afte
         assert_eq!(search.find(node.data.path()), []);
         assert_reports(node, token, &erased).await;
     }
-    shop.reprocess().await;
+    reprocess(shop.node, token, SITE).await;
     assert_reports(shop.node, token, &erased).await;
 }
 

@@ -179,3 +179,22 @@ async fn damaged_object_does_not_delay_a_removal_that_its_index_rules_out() {
     assert!(node.archive.unreadable().contains(&object));
     assert!(!is_complete(5).await);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn expired_rows_that_are_archived_later_are_removed_under_the_same_cutoff() {
+    let ring = Ring::new(eager());
+    let (node, _store) = ring.bootstrap_with_bucket().await;
+    let (site, mut gone) = (node.sites()[0], Vec::new());
+    *ring.removals.0.lock() = vec![retention_removal(site, 1_010)];
+    for visitor in 1..4 {
+        archive_each(&node, visitor..visitor + 1).await;
+        gone.push((site, visitor));
+        wait_until("the expired rows are removed", async || {
+            node.archiver.run_once(false).await;
+            node.archived_counts().await == counts_except(&node, 1..visitor + 1, &gone)
+        })
+        .await;
+        // This round finds no work, so the next plan covers only the changed folders.
+        assert_eq!(node.archiver.run_once(false).await.removed_rows, 0);
+    }
+}

@@ -68,7 +68,7 @@ async fn compare(count: usize, stage_count: usize) -> Vec<ExpectedAnalysis> {
     let data = nodes.remove(2).kill();
     let restarted = TestNode::start_with(data, &[], LOCAL_ARCHIVE);
     check("a node that was killed", &restarted).await;
-    reprocess(&nodes[0], SITE);
+    reprocess(&nodes[0], &token, SITE).await;
     check("a reprocessed site", &nodes[0]).await;
     expected
 }

@@ -45,10 +45,11 @@ async fn lost_children_come_from_a_backup_of_their_ancestor_with_their_sealed_hi
     })
     .await;
     // Each partition has one replica, but the first node may not have deleted those that have moved yet.
-    for (survivor, lacks_children) in [(first.kill(), false), (second.kill(), true)] {
+    for (survivor, always_lacks_children) in [(first.kill(), false), (second.kill(), true)] {
         let (mut directory, report) = recovered(&[&survivor], &["--backups", &url(backups.path())]);
+        // Group 0 holds the metadata, and group 1 is the ancestor.
         let mut children = report["groups"].as_array().unwrap()[2..].iter();
-        if lacks_children || children.any(|it| it["source"] != "node 1") {
+        if always_lacks_children || children.any(|it| it["source"] != "node 1") {
             // Without its archive, the node cannot finish the division.
             let stalled = TestNode::start_with(directory, &[], &[("RINGTAIL_ARCHIVE", "none")]);
             let (status, refusal) = stalled
@@ -67,7 +68,8 @@ async fn lost_children_come_from_a_backup_of_their_ancestor_with_their_sealed_hi
             );
         }
         wait_until_divided(Shop { node, token }).await;
-        wait_until_archived(node, token, EVENTS + 1 + 2 * NEIGHBOURS).await;
+        let events = EVENTS + 1 + 2 * NEIGHBOURS;
+        wait_until_archived(node, token, events..=events).await;
         assert_reports(node, token, &reports).await;
         wait_long_for(async || {
             Shop { node, token }

@@ -156,7 +156,8 @@ impl LocalReplicas {
         read_position: ReadPosition,
     ) -> Result<(), ApiError> {
         let group = self.group(site)?;
-        // A follower may still be applying a large import. After a failure, the client would send it again and see only duplicates.
+        // A follower may still be applying a large import. After a timeout, the client would repeat the upload, and its receipt
+        // would report only duplicates.
         catch_up(&group, read_position.index, SMALL_READ_TIMEOUT).await?;
         self.partitions.checkpoint_site(site).await?;
         Ok(())
