@@ -199,6 +199,14 @@ impl Shop<'_> {
         .await;
     }
 
+    /// Requests the erasure of the user who has viewed [`PRIVATE_PAGE`].
+    pub async fn request_erasure(self) {
+        let path = format!("/api/v1/sites/{SITE}/erasures");
+        self.request(Method::POST, &path, json!({"user": "jo"}))
+            .await
+            .unwrap();
+    }
+
     pub async fn wait_for_erasure(self) {
         wait_long_for(async || {
             let list = self

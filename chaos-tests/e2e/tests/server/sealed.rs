@@ -63,13 +63,7 @@ async fn a_ring_seals_its_existing_history_and_erases_from_it() {
     let late = [&history()[..100], &[view("02-10T10:05", "late", "/late")]].concat();
     shop.import(&late);
     shop.reports_with(EVENTS + 1).await;
-    shop.request(
-        Method::POST,
-        &format!("/api/v1/sites/{SITE}/erasures"),
-        json!({"user": "jo"}),
-    )
-    .await
-    .unwrap();
+    shop.request_erasure().await;
     shop.wait_for_erasure().await;
     let erased = shop.reports_with(EVENTS).await;
     for node in &nodes {

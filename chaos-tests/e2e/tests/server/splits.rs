@@ -263,13 +263,7 @@ async fn a_node_that_missed_a_split_keeps_nothing_of_a_person_who_is_erased_afte
             .status
             .success()
     );
-    shop.request(
-        Method::POST,
-        &format!("/api/v1/sites/{SITE}/erasures"),
-        json!({"user": "jo"}),
-    )
-    .await
-    .unwrap();
+    shop.request_erasure().await;
     let returned = TestNode::start_with(data, &["--peer", &address], &environment);
     shop.wait_for_erasure().await;
     let erased = shop.reports_with(EVENTS - 1).await;
