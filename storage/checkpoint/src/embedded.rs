@@ -1,7 +1,9 @@
 //! The store on local disk: one fjall database with one keyspace per group. Replacing a group's rows creates a new
 //! keyspace.
 
+mod catalog;
 mod compaction_space;
+mod deleted_keyspaces;
 mod directory;
 mod engine;
 mod file_check;
@@ -15,9 +17,10 @@ mod named_copy;
 mod purge;
 mod replacement;
 mod shared_syncs;
+mod snapshot_sources;
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fs,
     panic::{AssertUnwindSafe, catch_unwind},
     path::{Path, PathBuf},
@@ -27,12 +30,13 @@ use std::{
     },
 };
 
-use fjall::KeyspaceCreateOptions;
+use fjall::{Keyspace, KeyspaceCreateOptions};
 use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
 use ringtail_proto::GroupId;
 
 use crate::{
-    CheckpointStore, DiskFreeSpace, FreeSpace, GroupReplacement, GroupStore, RawRow, StoreError,
+    CheckpointStore, DiskFreeSpace, FreeSpace, GroupReplacement, GroupStore, PurgeScope, RawRow,
+    StoreError,
 };
 use engine::Engine;
 use generations::{KeyspaceGenerations, REPLICAS};
@@ -96,8 +100,9 @@ struct SharedStoreState {
     damaged: RwLock<BTreeSet<(GroupId, u64)>>,
     written_bytes: AtomicU64,
     syncs: SharedSyncs,
-    /// Held during a purge, because all purges use the same temporary keyspace.
-    purging: Mutex<()>,
+    /// Locked during a purge, because all purges use the same temporary keyspace.
+    unused_keyspaces: Mutex<purge::UnusedKeyspaces>,
+    changed_keys: purge::ChangedKeys,
     /// The disk was full, so commits stay in memory until the engine is reopened.
     is_waiting: AtomicBool,
     /// The number of background failures of the engine since the disk was last nearly full, which may have caused them.
@@ -152,7 +157,8 @@ impl EmbeddedStore {
             damaged: RwLock::new(damaged),
             written_bytes: AtomicU64::new(0),
             syncs: SharedSyncs::default(),
-            purging: Mutex::default(),
+            unused_keyspaces: Mutex::default(),
+            changed_keys: purge::ChangedKeys::default(),
             is_waiting: AtomicBool::new(false),
             unexplained_failures: AtomicU32::new(0),
             poison: OnceLock::new(),
@@ -184,7 +190,10 @@ impl CheckpointStore for EmbeddedStore {
     fn group(&self, group: GroupId) -> Result<Arc<dyn GroupStore>, StoreError> {
         let shared = &self.shared;
         let generation = shared.generations.current_generation(group);
-        let opened = shared.engine()?.keyspace(group, generation);
+        let engine = shared.engine()?;
+        let opened = shared
+            .generations
+            .resolve(group, generation, |it| engine.keyspace(group, it));
         opened.map_err(|error| shared.fail_if_full(error))?;
         Ok(Arc::new(EmbeddedGroup::new(
             shared.clone(),
@@ -198,7 +207,7 @@ impl CheckpointStore for EmbeddedStore {
         let engine = self.shared.engine()?;
         self.shared
             .generations
-            .delete_leftovers(&engine.database, |other| other == group)?;
+            .delete_leftovers(&engine, |other| other == group)?;
         drop(engine);
         let replacement = EmbeddedReplacement::begin(self.shared.clone(), group)?;
         Ok(Box::new(replacement))
@@ -206,7 +215,11 @@ impl CheckpointStore for EmbeddedStore {
 
     fn remove_group(&self, group: GroupId) -> Result<(), StoreError> {
         let current = self.shared.generations.current_generation(group);
-        if self.shared.engine()?.find(group, current).is_err() {
+        if self
+            .shared
+            .find(&*self.shared.engine()?, group, current)
+            .is_err()
+        {
             return Ok(());
         }
         // Switch the group to an empty keyspace, which is created on first use.
@@ -219,6 +232,7 @@ impl CheckpointStore for EmbeddedStore {
             let engine = self.shared.engine()?;
             self.shared.link_journal(&engine)?;
             self.shared.persist(&engine)?;
+            engine.deleted.lock().close_removed();
             drop(engine);
             self.shared.try_persist_copy();
             Ok(())
@@ -241,17 +255,15 @@ impl CheckpointStore for EmbeddedStore {
         Ok(read_named_copy(copy.path())?.remove(&group))
     }
 
-    fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError> {
-        let is_purged = self.shared.purge_removed(groups)?;
+    fn purge(&self, scopes: &BTreeMap<GroupId, PurgeScope>) -> Result<bool, StoreError> {
+        let is_purged = self.shared.purge(scopes)?;
         self.rewrite_named_copy()?;
         Ok(is_purged)
     }
 
     fn delete_leftovers(&self) -> Result<(), StoreError> {
         let engine = self.shared.engine()?;
-        self.shared
-            .generations
-            .delete_leftovers(&engine.database, |_| true)
+        self.shared.generations.delete_leftovers(&engine, |_| true)
     }
 
     fn is_damaged(&self, group: GroupId) -> bool {
@@ -310,18 +322,54 @@ impl SharedStoreState {
         })
     }
 
-    /// Durably switches the group to another keyspace, persisting all earlier commits, then deletes the old keyspace.
-    fn switch(self: &Arc<Self>, group: GroupId, generation: u64) -> Result<(), StoreError> {
-        let engine = self.engine()?;
+    /// Returns the keyspace that holds the rows of a generation, or fails if it was deleted.
+    fn find(
+        &self,
+        engine: &Engine,
+        group: GroupId,
+        generation: u64,
+    ) -> Result<Keyspace, StoreError> {
+        self.generations
+            .resolve(group, generation, |it| engine.find(group, it))
+    }
+
+    /// Returns the keyspace that names each group's keyspace, once all keyspaces are durable.
+    fn prepare_switch(&self, engine: &Engine) -> Result<Keyspace, StoreError> {
         self.check_durable()?;
         let replicas = engine
             .database
             .keyspace(REPLICAS, KeyspaceCreateOptions::default)
             .map_err(|error| self.fail(error))?;
         directory::sync_keyspaces(self.generations.path())?;
-        let write = |row| self.write(&engine, &replicas, vec![row]);
-        let persist = || self.persist(&engine);
-        let old = self.generations.switch(group, generation, write, persist)?;
+        Ok(replicas)
+    }
+
+    /// Durably records that a group's rows are in the keyspace `new` instead of `old`.
+    fn record_switch(
+        &self,
+        engine: &Engine,
+        replicas: &Keyspace,
+        group: GroupId,
+        [old, new]: [u64; 2],
+    ) -> Result<(), StoreError> {
+        let write =
+            |generation| self.write(engine, replicas, vec![generations::row(group, generation)]);
+        write(new)?;
+        let persisted = self.persist(engine);
+        // The store stays usable after a full disk, so restore the old generation.
+        if let Err(StoreError::Full { .. }) = persisted {
+            write(old)?;
+        }
+        persisted
+    }
+
+    /// Durably switches the group to another keyspace, persisting all earlier commits, then deletes the old keyspace.
+    fn switch(self: &Arc<Self>, group: GroupId, generation: u64) -> Result<(), StoreError> {
+        let engine = self.engine()?;
+        let replicas = self.prepare_switch(&engine)?;
+        let old = self.generations.switch(group, generation, |old| {
+            self.record_switch(&engine, &replicas, group, [old, generation])
+        })?;
         drop(engine);
         self.drop_rows(group, old);
         self.copy.get().inspect(|copy| copy.request_rewrite());
@@ -347,13 +395,17 @@ impl SharedStoreState {
     }
 
     fn named_rows(self: &Arc<Self>) -> Result<CurrentRows, StoreError> {
-        let names = self.engine()?.database.list_keyspace_names();
+        let engine = self.engine()?;
+        let names = engine.database.list_keyspace_names();
         let keyspaces = names
             .iter()
             .filter_map(|name| generations::parse_name(name));
-        let current =
-            keyspaces.filter(|(group, it)| self.generations.current_generation(*group) == *it);
-        let rows = current.map(|(group, generation)| {
+        let mut current = BTreeMap::from_iter(
+            keyspaces.map(|(group, _)| (group, self.generations.current_generation(group))),
+        );
+        current.retain(|group, generation| self.find(&engine, *group, *generation).is_ok());
+        drop(engine);
+        let rows = current.into_iter().map(|(group, generation)| {
             let snapshot = EmbeddedGroup::new(Arc::clone(self), group, generation).snapshot();
             (group, snapshot.named_rows().ok())
         });
@@ -376,6 +428,13 @@ impl SharedStoreState {
         engine.sync_journal().map_err(|error| self.fail(error))?;
         metrics::counter!("ringtail_checkpoint_persists_total").increment(1);
         Ok(())
+    }
+
+    /// Marks a generation as damaged if the error of a read reveals that.
+    fn record_damage(&self, group: GroupId, generation: u64, error: &fjall::Error) {
+        if is_damage(error) && self.damaged.write().insert((group, generation)) {
+            tracing::error!(%group, %error, "checkpoint: the rows of a group are damaged");
+        }
     }
 
     fn check_poison(&self) -> Result<(), StoreError> {

@@ -10,6 +10,11 @@ use crate::StoreError;
 /// The maximum length of the name of a group-level row.
 pub const GROUP_NAME_BYTES_MAX: usize = 255;
 
+/// The smallest and the largest key of a group-level row.
+pub(crate) const NAMED_RANGE: [GroupKey; 2] = [
+    GroupKey::named(""),
+    GroupKey::Group(Bytes::from_static(&[u8::MAX; GROUP_NAME_BYTES_MAX])),
+];
 /// Flips the sign of an instant, so that its big-endian bytes sort like the number.
 const SIGN: u64 = 1 << 63;
 
@@ -199,6 +204,23 @@ pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
         )),
         _ => None,
     }
+}
+
+/// Returns the encoded key range of each kind of row of a site, with all its generations.
+pub(crate) fn site_ranges(site: SiteId) -> impl Iterator<Item = [Bytes; 2]> {
+    let key = move |generation, row| {
+        GroupKey::Site(
+            SiteGeneration {
+                site,
+                generation: Generation(generation),
+            },
+            row,
+        )
+        .encode()
+    };
+    (SITE..=u8::MAX)
+        .filter_map(bounds_of)
+        .map(move |(first, last)| [key(0, first), key(u32::MAX, last)])
 }
 
 fn put_row(bytes: &mut BytesMut, row: SiteRow) {

@@ -14,6 +14,7 @@ mod free_space;
 mod group_batch;
 mod group_key;
 mod memory;
+mod purge_scope;
 mod row_check;
 mod site_reader;
 mod store;
@@ -24,6 +25,7 @@ pub use free_space::{DiskFreeSpace, FreeSpace};
 pub use group_batch::GroupBatch;
 pub use group_key::{GROUP_NAME_BYTES_MAX, GroupKey};
 pub use memory::MemoryStore;
+pub use purge_scope::PurgeScope;
 pub use site_reader::SiteReader;
 pub use store::{
     CheckpointStore, GroupReplacement, GroupSnapshot, GroupStore, RawRow, VALUE_BYTES_MAX,

@@ -14,8 +14,8 @@ use parking_lot::Mutex;
 use ringtail_proto::GroupId;
 
 use crate::{
-    CheckpointStore, GroupBatch, GroupKey, GroupReplacement, GroupSnapshot, GroupStore, RawRow,
-    StoreError, row_check::RowValidator,
+    CheckpointStore, GroupBatch, GroupKey, GroupReplacement, GroupSnapshot, GroupStore, PurgeScope,
+    RawRow, StoreError, row_check::RowValidator,
 };
 
 type Rows = BTreeMap<Bytes, Bytes>;
@@ -106,7 +106,7 @@ impl CheckpointStore for MemoryStore {
     }
 
     /// The store holds only the visible and the last persisted rows, so persisting drops all removed values.
-    fn purge_removed(&self, _: &[GroupId]) -> Result<bool, StoreError> {
+    fn purge(&self, _: &BTreeMap<GroupId, PurgeScope>) -> Result<bool, StoreError> {
         self.persist().map(|()| true)
     }
 

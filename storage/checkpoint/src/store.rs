@@ -1,11 +1,11 @@
 //! The traits that a checkpoint store implements.
 
-use std::{ops::ControlFlow, sync::Arc};
+use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_proto::GroupId;
 
-use crate::{GROUP_NAME_BYTES_MAX, GroupBatch, GroupKey, StoreError};
+use crate::{GroupBatch, GroupKey, PurgeScope, StoreError, group_key::NAMED_RANGE};
 
 /// The maximum size of a value in bytes.
 pub const VALUE_BYTES_MAX: u64 = 1 << 30;
@@ -50,13 +50,25 @@ pub trait CheckpointStore: Send + Sync {
     /// A failure poisons the store: its state on disk is unknown until it is reopened.
     fn persist(&self) -> Result<(), StoreError>;
 
-    /// Rewrites files so that none holds a value of these groups that was removed or replaced before the call. Returns
-    /// false if a snapshot still references such values; call it again later. This takes as long as reading and writing
-    /// the groups' rows.
+    /// Rewrites files so that none holds a value in these scopes that was removed or replaced before the call. Returns
+    /// false if a snapshot still references such values; call it again later.
     ///
     /// # Errors
     /// Returns [`StoreError::Full`] with the required space, or another error if the disk cannot be written.
-    fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError>;
+    fn purge(&self, scopes: &BTreeMap<GroupId, PurgeScope>) -> Result<bool, StoreError>;
+
+    /// Purges all rows of these groups. This takes as long as reading and writing the rows.
+    ///
+    /// # Errors
+    /// See [`Self::purge`].
+    fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError> {
+        self.purge(
+            &groups
+                .iter()
+                .map(|group| (*group, PurgeScope::All))
+                .collect(),
+        )
+    }
 
     /// Deletes the rows that an interrupted replacement or removal left behind. Call this only once the store is known
     /// to match the log. In a store that has lost its latest changes, current rows look like such leftovers.
@@ -192,14 +204,23 @@ pub trait GroupSnapshot: Send + Sync {
     /// Fails if the disk cannot be read or its content is damaged.
     fn rows_after(&self, after: Option<&[u8]>, bytes_max: u64) -> Result<Vec<RawRow>, StoreError>;
 
+    /// Returns a fingerprint of the rows after one encoded key and up to another, without reading them. Equal fingerprints
+    /// of a range imply equal rows, but equal rows can have different ones. Returns `None` if this snapshot has none.
+    ///
+    /// # Errors
+    /// Fails if the disk cannot be read or its content is damaged.
+    fn fingerprint(&self, _after: &[u8], _through: &[u8]) -> Result<Option<u128>, StoreError> {
+        Ok(None)
+    }
+
     /// Returns the rows that belong to no site, ordered by encoded key.
     ///
     /// # Errors
     /// Fails if the disk cannot be read or its content is damaged.
     fn named_rows(&self) -> Result<Vec<RawRow>, StoreError> {
-        let last = GroupKey::Group(Bytes::from_static(&[u8::MAX; GROUP_NAME_BYTES_MAX]));
+        let [first, last] = NAMED_RANGE;
         let mut rows = Vec::new();
-        self.range(&GroupKey::named(""), &last, &mut |key, value| {
+        self.range(&first, &last, &mut |key, value| {
             rows.push((key.encode(), value));
             ControlFlow::Continue(())
         })?;

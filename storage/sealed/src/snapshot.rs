@@ -67,6 +67,10 @@ impl GroupSnapshot for SealedSnapshot {
         self.stored.keys(from, to, visit)
     }
 
+    fn fingerprint(&self, after: &[u8], through: &[u8]) -> Result<Option<u128>, StoreError> {
+        self.stored.fingerprint(after, through)
+    }
+
     fn rows_after(&self, after: Option<&[u8]>, bytes_max: u64) -> Result<Vec<RawRow>, StoreError> {
         self.stored.rows_after(after, bytes_max)
     }

@@ -7,7 +7,9 @@ use std::{
 
 use parking_lot::Mutex;
 use ringtail_archive::SealedReader;
-use ringtail_checkpoint::{CheckpointStore, GroupReplacement, GroupStore, RawRow, StoreError};
+use ringtail_checkpoint::{
+    CheckpointStore, GroupReplacement, GroupStore, PurgeScope, RawRow, StoreError,
+};
 use ringtail_proto::GroupId;
 
 use crate::{SealedGroup, group::SharedGroupState};
@@ -78,8 +80,8 @@ impl CheckpointStore for SealedStore {
         self.inner.persist()
     }
 
-    fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError> {
-        self.inner.purge_removed(groups)
+    fn purge(&self, scopes: &BTreeMap<GroupId, PurgeScope>) -> Result<bool, StoreError> {
+        self.inner.purge(scopes)
     }
 
     fn delete_leftovers(&self) -> Result<(), StoreError> {

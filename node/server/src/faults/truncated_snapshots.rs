@@ -1,8 +1,10 @@
 //! A store that loses the last row of every snapshot that it receives.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
-use ringtail_checkpoint::{CheckpointStore, GroupReplacement, GroupStore, RawRow, StoreError};
+use ringtail_checkpoint::{
+    CheckpointStore, GroupReplacement, GroupStore, PurgeScope, RawRow, StoreError,
+};
 use ringtail_proto::GroupId;
 
 pub(super) struct TruncatesSnapshots(pub(super) Arc<dyn CheckpointStore>);
@@ -27,8 +29,8 @@ impl CheckpointStore for TruncatesSnapshots {
         self.0.persist()
     }
 
-    fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError> {
-        self.0.purge_removed(groups)
+    fn purge(&self, scopes: &BTreeMap<GroupId, PurgeScope>) -> Result<bool, StoreError> {
+        self.0.purge(scopes)
     }
 
     fn written_bytes(&self) -> u64 {

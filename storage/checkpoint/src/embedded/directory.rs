@@ -25,6 +25,8 @@ const ENGINE_TABLES: &str = "tables";
 /// The file that the engine writes last when it is created. No data is stored before it exists.
 pub(super) const ENGINE_COMPLETE: &str = "version";
 
+/// The file that the engine locks while it is open.
+pub(super) const ENGINE_LOCK: &str = "lock";
 /// The suffix of the engine's journal files.
 const ENGINE_JOURNAL: &str = ".jnl";
 

@@ -13,11 +13,14 @@ use fjall::{
     AbstractTree as _, CompressionType, Database, Keyspace, KeyspaceCreateOptions, Snapshot,
     config::PartitioningPolicy,
 };
+use lsm_tree::{AnyTree, Tree};
 use parking_lot::{Mutex, RwLock};
 use ringtail_proto::GroupId;
 
 use super::{
-    EmbeddedOptions, compaction_space::CompactionSpace, generations, journal_sync::JournalSync,
+    EmbeddedOptions, catalog, compaction_space::CompactionSpace,
+    deleted_keyspaces::DeletedKeyspaces, generations, journal_sync::JournalSync,
+    snapshot_sources::SnapshotSources,
 };
 use crate::{FreeSpace, StoreError};
 
@@ -30,6 +33,7 @@ const RUNS_MAX: usize = 30;
 /// An open database. Dropping it closes it.
 pub(super) struct Engine {
     pub(super) database: Database,
+    pub(super) deleted: Mutex<DeletedKeyspaces>,
     journal_sync: JournalSync,
     pub(super) compaction_space: Arc<CompactionSpace>,
     /// The keyspaces opened so far, by group and generation.
@@ -44,6 +48,7 @@ pub(super) struct Engine {
 pub(super) struct KeyspaceView {
     pub(super) snapshot: Snapshot,
     pub(super) keyspace: Keyspace,
+    pub(super) sources: Option<SnapshotSources>,
     _reader: Arc<()>,
 }
 
@@ -55,6 +60,7 @@ impl Engine {
     ) -> fjall::Result<Self> {
         let compaction_space = CompactionSpace::new(path, free_space, options.disk_reserve_bytes);
         let filter_space = Arc::clone(&compaction_space);
+        let catalog_seqno = catalog::compact(path)?;
         let database = Database::builder(path)
             .cache_size(options.cache_bytes)
             .max_journaling_size(options.journal_bytes_max.max(64 << 20))
@@ -65,8 +71,14 @@ impl Engine {
                 Some(filter_space.filter_factory())
             }))
             .open()?;
+        // The engine's recovery ignores the catalog, so a later change to it could otherwise lose against an earlier one.
+        if let Some(seqno) = catalog_seqno {
+            database.supervisor.seqno.fetch_max(seqno + 1);
+            database.supervisor.snapshot_tracker.publish(seqno);
+        }
         Ok(Self {
             database,
+            deleted: Mutex::default(),
             journal_sync: JournalSync::new(path),
             compaction_space,
             keyspaces: RwLock::default(),
@@ -114,15 +126,31 @@ impl Engine {
     /// Deletes the rows of a generation. Existing readers are not affected.
     pub(super) fn delete(&self, group: GroupId, generation: u64) -> fjall::Result<()> {
         let name = generations::keyspace_name(group, generation);
-        let deleted = generations::delete_keyspace(&self.database, &name);
+        let deleted = self.delete_keyspace(&name);
         self.keyspaces.write().remove(&(group, generation));
         deleted
     }
 
+    /// Deletes a keyspace if it exists. Existing readers are not affected.
+    pub(super) fn delete_keyspace(&self, name: &str) -> fjall::Result<()> {
+        if self.database.keyspace_exists(name) {
+            let keyspace = self
+                .database
+                .keyspace(name, KeyspaceCreateOptions::default)?;
+            self.database.delete_keyspace(keyspace.clone())?;
+            self.deleted.lock().add(&keyspace);
+        }
+        self.deleted.lock().close_removed();
+        Ok(())
+    }
+
     pub(super) fn view(&self, group: GroupId, generation: u64) -> Result<KeyspaceView, StoreError> {
+        let keyspace = self.find(group, generation)?;
+        let (snapshot, sources) = SnapshotSources::capture(&self.database, &keyspace);
         Ok(KeyspaceView {
-            keyspace: self.find(group, generation)?,
-            snapshot: self.database.snapshot(),
+            keyspace,
+            snapshot,
+            sources,
             _reader: Arc::clone(&self.readers),
         })
     }
@@ -230,5 +258,13 @@ impl Drop for Engine {
     fn drop(&mut self) {
         // Otherwise closing the database would wait for a compaction that waits for free space.
         self.compaction_space.close();
+    }
+}
+
+/// Returns the tree with a keyspace's tables.
+pub(super) fn tree_of(keyspace: &Keyspace) -> &Tree {
+    match &keyspace.tree {
+        AnyTree::Standard(tree) => tree,
+        AnyTree::Blob(tree) => &tree.index,
     }
 }

@@ -7,10 +7,11 @@ use std::{
     path::Path,
 };
 
-use lsm_tree::{AbstractTree as _, SeqNo, SequenceNumberCounter};
+use lsm_tree::{AbstractTree as _, SeqNo};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::{
+    catalog::{self, CATALOG},
     directory::{self, ENGINE_COMPLETE, ENGINE_KEYSPACES},
     io_error,
     journal_check::{self, JournalTail},
@@ -20,11 +21,10 @@ use crate::StoreError;
 
 /// The file that names a keyspace's current tables.
 const CURRENT: &str = "current";
-/// The keyspace in which the engine lists the others.
-const CATALOG: u64 = 0;
+
 /// The first byte of the catalog's key for the name of a keyspace. The keyspace's id follows.
 const NAME_PREFIX: u8 = b'n';
-const LOCK: &str = "lock";
+
 /// The directory for a temporary copy of the catalog.
 const SCRATCH: &str = "catalog.copy";
 
@@ -43,7 +43,7 @@ pub(super) fn check(store: &Path, engine: &Path) -> Result<Option<JournalTail>, 
     };
     for path in [
         engine.join(ENGINE_COMPLETE),
-        engine.join(LOCK),
+        engine.join(directory::ENGINE_LOCK),
         marker(CATALOG),
     ] {
         if !exists(&path)? {
@@ -51,7 +51,7 @@ pub(super) fn check(store: &Path, engine: &Path) -> Result<Option<JournalTail>, 
         }
     }
     // Another process may be in the middle of a change. The engine then reports that the store is in use.
-    let lock = File::open(engine.join(LOCK)).map_err(|error| io_error(&error))?;
+    let lock = File::open(engine.join(directory::ENGINE_LOCK)).map_err(|error| io_error(&error))?;
     if lock.try_lock().is_err() {
         return Ok(None);
     }
@@ -114,15 +114,8 @@ fn is_listed(store: &Path, keyspaces: &Path, id: u64) -> Result<bool, StoreError
     }
     let copied = copy_directory(&keyspaces.join(CATALOG.to_string()), &scratch);
     copied.map_err(|error| io_error(&error))?;
-    let config = lsm_tree::Config::new(
-        &scratch,
-        SequenceNumberCounter::default(),
-        SequenceNumberCounter::default(),
-    );
     let key = [&[NAME_PREFIX][..], &id.to_be_bytes()].concat();
-    let name = config
-        .open()
-        .and_then(|catalog| catalog.get(key, SeqNo::MAX));
+    let name = catalog::open(&scratch).and_then(|catalog| catalog.get(key, SeqNo::MAX));
     fs::remove_dir_all(&scratch).map_err(|error| io_error(&error))?;
     Ok(name.map_err(|error| read_error(error.into()))?.is_some())
 }

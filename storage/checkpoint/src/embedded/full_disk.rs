@@ -162,7 +162,7 @@ impl SharedStoreState {
         Ok(ReopenOutcome::Opened)
     }
 
-    fn open_again(&self) -> Result<Engine, StoreError> {
+    pub(super) fn open_again(&self) -> Result<Engine, StoreError> {
         let started = Instant::now();
         loop {
             match Engine::open(&self.engine_path, &self.options, &self.free_space) {

@@ -3,6 +3,9 @@
 //! A keyspace is never emptied and refilled. Replacement rows are written to a keyspace with a new generation number,
 //! and one small row in the keyspace [`REPLICAS`] names the current generation. All keyspaces share one journal, so
 //! that row is never on disk without the rows it refers to.
+//!
+//! A purge also moves a group to a new keyspace, but keeps its rows. Until the store is closed, that copy replaces the keyspace of the
+//! generation that the group's handles know.
 
 use std::{
     collections::BTreeMap,
@@ -15,7 +18,7 @@ use fjall::{Database, KeyspaceCreateOptions, Readable as _};
 use parking_lot::{RwLock, RwLockReadGuard};
 use ringtail_proto::GroupId;
 
-use super::read_error;
+use super::{engine::Engine, read_error};
 use crate::StoreError;
 
 /// The keyspace that maps group ids to generations. A group without a row has generation 0.
@@ -27,6 +30,8 @@ const VERSION: u8 = 1;
 pub(super) struct KeyspaceGenerations {
     path: PathBuf,
     current: RwLock<BTreeMap<GroupId, u64>>,
+    /// The copies that have replaced the keyspaces of current generations. Readers take only this lock, which no switch holds during a sync.
+    copies: RwLock<BTreeMap<(GroupId, u64), u64>>,
     /// Greater than the generation of every current or deleted keyspace.
     next: AtomicU64,
     /// The names of the keyspaces that were unused when the store was opened.
@@ -61,6 +66,7 @@ impl KeyspaceGenerations {
         Ok(Self {
             path: path.into(),
             current: RwLock::new(current),
+            copies: RwLock::default(),
             next: AtomicU64::new(highest + 1),
             leftovers,
         })
@@ -70,16 +76,16 @@ impl KeyspaceGenerations {
     /// allocated again.
     pub(super) fn delete_leftovers(
         &self,
-        database: &Database,
+        engine: &Engine,
         is_selected: impl Fn(GroupId) -> bool,
     ) -> Result<(), StoreError> {
         let selected = self
             .leftovers
             .iter()
             .filter(|(group, _)| is_selected(*group));
-        for (_, name) in selected.filter(|(_, name)| database.keyspace_exists(name)) {
+        for (_, name) in selected.filter(|(_, name)| engine.database.keyspace_exists(name)) {
             tracing::info!(%name, "checkpoint: deleting an unfinished or unused keyspace");
-            delete_keyspace(database, name).map_err(read_error)?;
+            engine.delete_keyspace(name).map_err(read_error)?;
         }
         Ok(())
     }
@@ -112,32 +118,63 @@ impl KeyspaceGenerations {
         }
     }
 
-    /// Makes a generation the current one, both in memory and in a row that `write` stores and `persist` makes durable.
-    /// Returns the old generation. An error from `write` poisons the store.
+    /// Calls `open` with the generation of the keyspace that holds the rows of `generation`. No purge deletes it meanwhile.
+    pub(super) fn resolve<T>(
+        &self,
+        group: GroupId,
+        generation: u64,
+        open: impl FnOnce(u64) -> T,
+    ) -> T {
+        let copies = self.copies.read();
+        open(
+            copies
+                .get(&(group, generation))
+                .copied()
+                .unwrap_or(generation),
+        )
+    }
+
+    /// Makes a generation the current one if `record` succeeds, which runs while commits wait. The generation of the old
+    /// keyspace is passed to `record` and returned.
     pub(super) fn switch(
         &self,
         group: GroupId,
         generation: u64,
-        write: impl Fn((Bytes, Option<Bytes>)) -> Result<(), StoreError>,
-        persist: impl FnOnce() -> Result<(), StoreError>,
+        record: impl FnOnce(u64) -> Result<(), StoreError>,
     ) -> Result<u64, StoreError> {
         let mut current = self.current.write();
-        let old = current.get(&group).copied().unwrap_or_default();
-        let row = |generation| {
-            let key = Bytes::copy_from_slice(&group.0.to_be_bytes());
-            (key, Some(Bytes::from(encode(generation))))
-        };
-        write(row(generation))?;
-        if let Err(error) = persist() {
-            // The store stays usable after a full disk, so restore the old generation.
-            if let StoreError::Full { .. } = error {
-                write(row(old))?;
-            }
-            return Err(error);
-        }
+        let replaced = current.get(&group).copied().unwrap_or_default();
+        let old = self.resolve(group, replaced, |it| it);
+        record(old)?;
         current.insert(group, generation);
+        self.copies.write().remove(&(group, replaced));
         Ok(old)
     }
+
+    /// Replaces the keyspace of `generation` with `copy` if it is still current and `record` succeeds, which runs while commits wait.
+    pub(super) fn switch_to_copy(
+        &self,
+        group: GroupId,
+        generation: u64,
+        copy: u64,
+        record: impl FnOnce() -> Result<(), StoreError>,
+    ) -> Result<(), StoreError> {
+        let current = self.current.write();
+        if current.get(&group).copied().unwrap_or_default() != generation {
+            return Err(StoreError::Replaced { group });
+        }
+        record()?;
+        self.copies.write().insert((group, generation), copy);
+        Ok(())
+    }
+}
+
+/// Returns the change to [`REPLICAS`] that makes a generation the current one.
+pub(super) fn row(group: GroupId, generation: u64) -> (Bytes, Option<Bytes>) {
+    (
+        Bytes::copy_from_slice(&group.0.to_be_bytes()),
+        Some(encode(generation).into()),
+    )
 }
 
 /// Returns the name of a keyspace. The name of a group's first keyspace has no generation suffix.
@@ -146,15 +183,6 @@ pub(super) fn keyspace_name(group: GroupId, generation: u64) -> String {
         0 => format!("group-{group}"),
         _ => format!("group-{group}-{generation}"),
     }
-}
-
-/// Deletes a keyspace if it exists. Existing readers are not affected.
-pub(super) fn delete_keyspace(database: &Database, name: &str) -> fjall::Result<()> {
-    if !database.keyspace_exists(name) {
-        return Ok(());
-    }
-    let keyspace = database.keyspace(name, KeyspaceCreateOptions::default)?;
-    database.delete_keyspace(keyspace)
 }
 
 /// Returns the group and generation of a keyspace, or `None` if it belongs to no group.

@@ -52,7 +52,13 @@ impl GroupStore for EmbeddedGroup {
 
     fn snapshot(&self) -> Arc<dyn GroupSnapshot> {
         let engine = self.shared.engine();
-        let view = engine.and_then(|engine| engine.view(self.group, self.generation));
+        let view = engine.and_then(|engine| {
+            self.shared
+                .generations
+                .resolve(self.group, self.generation, |it| {
+                    engine.view(self.group, it)
+                })
+        });
         Arc::new(EmbeddedSnapshot {
             view,
             shared: self.shared.clone(),
@@ -74,13 +80,16 @@ impl GroupStore for EmbeddedGroup {
         if !is_small && self.group != METADATA {
             shared.check_free_space(&engine)?;
         }
-        let keyspace = engine.find(self.group, self.generation)?;
+        let keyspace = shared.find(&engine, self.group, self.generation)?;
         let changes: Changes = batch.into_changes().collect();
         let named = changes
             .iter()
             .take_while(|(key, _)| GroupKey::is_named(key));
         let named: Changes = named.cloned().collect();
+        let keys = Vec::from_iter(changes.iter().map(|(key, _)| key.clone()));
         shared.write(&engine, &keyspace, changes)?;
+        // This follows the write, so that a purge either sees the new values or gets their keys later.
+        shared.changed_keys.record(self.group, keys);
         if let Some(copy) = shared.copy.get() {
             copy.record(self.group, &named);
         }
@@ -94,9 +103,11 @@ impl GroupStore for EmbeddedGroup {
 
     fn disk_bytes(&self) -> u64 {
         let engine = self.shared.engine.try_read();
-        let keyspace = engine
-            .as_ref()
-            .and_then(|it| it.as_ref()?.find(self.group, self.generation).ok());
+        let keyspace = engine.as_ref().and_then(|it| {
+            self.shared
+                .find(it.as_ref()?, self.group, self.generation)
+                .ok()
+        });
         keyspace.map_or(0, |it| it.disk_space())
     }
 
@@ -125,10 +136,8 @@ impl EmbeddedSnapshot {
 
     /// Converts the error of a read, and records it if it reveals damage.
     fn failed(&self, error: fjall::Error) -> StoreError {
-        let group = self.group;
-        if is_damage(&error) && self.shared.damaged.write().insert((group, self.generation)) {
-            tracing::error!(%group, %error, "checkpoint: the rows of a group are damaged");
-        }
+        self.shared
+            .record_damage(self.group, self.generation, &error);
         read_error(error)
     }
 }
@@ -172,6 +181,17 @@ impl GroupSnapshot for EmbeddedSnapshot {
             }
         }
         Ok(())
+    }
+
+    fn fingerprint(&self, after: &[u8], through: &[u8]) -> Result<Option<u128>, StoreError> {
+        let fingerprint = self
+            .view()?
+            .sources
+            .as_ref()
+            .map(|it| it.fingerprint(after, through));
+        fingerprint
+            .transpose()
+            .map_err(|error| self.failed(error.into()))
     }
 
     fn rows_after(&self, after: Option<&[u8]>, bytes_max: u64) -> Result<Vec<RawRow>, StoreError> {

@@ -250,13 +250,13 @@ fn purge_deletes_removed_values_from_all_files() {
 }
 
 /// Returns true if any file below the directory contains these bytes.
-fn any_file_contains(folder: &Path, needle: &[u8]) -> bool {
+pub(crate) fn any_file_contains(folder: &Path, needle: &[u8]) -> bool {
     fs::read_dir(folder).unwrap().any(|entry| {
         let path = entry.unwrap().path();
         if path.is_dir() {
             return any_file_contains(&path, needle);
         }
         let content = fs::read(&path).unwrap();
-        content.windows(needle.len()).any(|found| found == needle)
+        memchr::memmem::find(&content, needle).is_some()
     })
 }

@@ -8,3 +8,4 @@ mod embedded;
 mod full_disk;
 mod keys;
 mod named_copy;
+mod tables;

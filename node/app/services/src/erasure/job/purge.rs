@@ -8,9 +8,10 @@ use std::{
 
 use ringtail_analytics::SiteView;
 use ringtail_archive::{Archive, OrphanPlan};
-use ringtail_checkpoint::StoreError;
+use ringtail_checkpoint::{PurgeScope, StoreError};
 use ringtail_metadata::{
-    ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, METADATA_GROUP, MetadataCommand,
+    ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, ErasureSubject, METADATA_GROUP,
+    MetadataCommand,
 };
 use ringtail_proto::{Feature, Generation, GroupId, NodeId, SiteGeneration, SiteId};
 use ringtail_runtime::spawn_blocking;
@@ -402,7 +403,7 @@ impl ErasureJob {
         self.record_purged(&due, ErasureLocation::Log).await
     }
 
-    /// Rewrites the store's files of the affected groups, once for all erasures that are due.
+    /// Rewrites the store's files of the affected sites, once for all erasures that are due.
     async fn purge_store(&self) -> Result<(), ErasureError> {
         let due = self.due(ErasureLocation::Store, &FIRST_LOCATIONS);
         let is_batch_incomplete = self.due(ErasureLocation::Store, &[]).len() > due.len();
@@ -428,9 +429,27 @@ impl ErasureJob {
             return Ok(());
         }
         let slots = self.partitions.slots();
-        let groups = due.iter().map(|erasure| slots.group_of(erasure.site));
-        let groups: Vec<GroupId> = groups.chain([METADATA_GROUP]).collect();
-        let purged = spawn_blocking(move || store.purge_removed(&groups)).await;
+        let mut by_group = BTreeMap::<_, Vec<_>>::new();
+        for erasure in &due {
+            by_group
+                .entry(slots.group_of(erasure.site))
+                .or_default()
+                .push(erasure);
+        }
+        let scopes = by_group.into_iter().map(|(group, erasures)| {
+            let sites = erasures.iter().map(|it| it.site).collect();
+            // Named rows hold a site's rules. They contain no personal data except the hashes in the site's exclusions.
+            let with_named_rows = erasures.iter().any(|it| it.subject == ErasureSubject::Site);
+            (
+                group,
+                PurgeScope::Sites {
+                    sites,
+                    with_named_rows,
+                },
+            )
+        });
+        let scopes = scopes.chain([(METADATA_GROUP, PurgeScope::All)]).collect();
+        let purged = spawn_blocking(move || store.purge(&scopes)).await;
         let purged = purged.map_err(|_| ErasureError::Stopping)?;
         self.node_health.set_erasure_required_bytes(match &purged {
             Err(StoreError::Full { reserve_bytes, .. }) => *reserve_bytes,
