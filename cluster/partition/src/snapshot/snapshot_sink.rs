@@ -34,7 +34,7 @@ pub(crate) struct StoreSink {
 /// A row whose value may continue in further chunks.
 struct PartialRow {
     key: Bytes,
-    value: BytesMut,
+    value: Bytes,
     chunks: u32,
 }
 
@@ -69,13 +69,15 @@ impl StoreSink {
             match self.partial_row.as_mut() {
                 Some(open) if chunk_number(&key, &open.key) == Some(open.chunks + 1) => {
                     open.chunks += 1;
-                    open.value.extend_from_slice(&value);
+                    let mut joined = BytesMut::from(std::mem::take(&mut open.value));
+                    joined.extend_from_slice(&value);
+                    open.value = joined.freeze();
                     self.check_value()?;
                 }
                 _ => {
                     let next = PartialRow {
                         key,
-                        value: BytesMut::from(value),
+                        value,
                         chunks: 0,
                     };
                     if let Some(row) = self.partial_row.replace(next) {
@@ -112,7 +114,7 @@ impl StoreSink {
 
     /// Validates and returns a row whose value is complete.
     fn finish_row(&mut self, row: PartialRow) -> Result<RawRow, PartitionError> {
-        let (key, value) = (row.key, row.value.freeze());
+        let (key, value) = (row.key, row.value);
         let decoded = GroupKey::decode(&key).map_err(|error| self.reject(error.to_string()))?;
         match decoded {
             GroupKey::Site(site, _) => {

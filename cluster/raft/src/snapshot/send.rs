@@ -170,8 +170,15 @@ impl SnapshotSender {
     async fn send_part(&mut self, part: SnapshotPart) -> Result<bool, MachineError> {
         self.rows += part.rows.len() as u64;
         hash_rows(&mut self.hasher, &part);
-        let hash = part_hash(&part_bytes(&part).map_err(MachineError::new)?);
-        if self.held.contains(&hash) {
+        let encoded = (!self.held.is_empty())
+            .then(|| part_bytes(&part))
+            .transpose()
+            .map_err(MachineError::new)?;
+        if let Some(hash) = encoded
+            .as_deref()
+            .map(part_hash)
+            .filter(|it| self.held.contains(it))
+        {
             metrics::counter!("ringtail_replicate_snapshot_parts_held_total").increment(1);
             let skipped = SkippedRows {
                 hashes: hash.to_vec(),
@@ -243,8 +250,11 @@ fn payload_bytes(part: &SnapshotPart) -> u64 {
 
 /// Hashes the rows, including their lengths, so that moving bytes between rows changes the hash.
 pub(super) fn hash_rows(hasher: &mut blake3::Hasher, part: &SnapshotPart) {
+    // BLAKE3 is several times faster on one long input than on many short ones.
+    let mut bytes = Vec::with_capacity(payload_bytes(part) as usize + 16 * part.rows.len());
     for field in part.rows.iter().flat_map(|(key, value)| [key, value]) {
-        hasher.update(&(field.len() as u64).to_le_bytes());
-        hasher.update(field);
+        bytes.extend_from_slice(&(field.len() as u64).to_le_bytes());
+        bytes.extend_from_slice(field);
     }
+    hasher.update(&bytes);
 }
