@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, path::Path, sync::Arc, time::Duration};
 use anyhow::Context as _;
 use ringtail_aggregator::Aggregator;
 use ringtail_archive::{BackupStore, object_store::memory::InMemory};
-use ringtail_backup::{BackupRestorer, Uploader};
+use ringtail_backup::{BackupRestorer, KnownParts, Uploader};
 use ringtail_log::{LogOptions, SegmentLog};
 use ringtail_partition::{
     GroupSnapshotView, LocalSpawner, PartitionDeps, PartitionOptions, Partitions, SharedLog,
@@ -60,7 +60,11 @@ pub(crate) async fn back_up_and_restore(
         let snapshot =
             snapshot.with_context(|| format!("no node takes a snapshot of group {group}"))?;
         restorer
-            .restore_partition(&uploader.upload_partition(snapshot, Some(&archive)).await?)
+            .restore_partition(
+                &uploader
+                    .upload_partition(snapshot, Some(&archive), &KnownParts::default())
+                    .await?,
+            )
             .await?;
     }
     let deps = PartitionDeps {

@@ -27,4 +27,4 @@ pub use recovery::{
     SurvivingReplica,
 };
 pub use restorer::BackupRestorer;
-pub use uploader::{SURVIVOR_SUFFIX, Uploader};
+pub use uploader::{KnownParts, SURVIVOR_SUFFIX, Uploader};

@@ -1,5 +1,6 @@
 //! Upload of groups to a backup.
 
+mod rows;
 mod survivor;
 
 use std::sync::Arc;
@@ -17,6 +18,8 @@ use ringtail_raft::{LogPosition, SnapshotSource};
 use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{BackupError, UploadProgress, log_record::to_record, part_format::Packer};
+
+pub use rows::KnownParts;
 
 /// The end of the name of a backup that contains only one node's replicas.
 pub const SURVIVOR_SUFFIX: &str = "-survivor";
@@ -44,23 +47,12 @@ impl Uploader {
         &self,
         mut snapshot: GroupSnapshotView,
         archive: Option<&Archive>,
+        known: &KnownParts,
     ) -> Result<GroupBackup, BackupError> {
         let log = self.upload_log(&snapshot).await?;
         snapshot.release_log();
         let objects = self.upload_objects(&snapshot, archive).await?;
-        let mut rows = PartWriter::new(self);
-        let mut last = None;
-        loop {
-            let read = snapshot.rows_after(last, READ_BYTES_MAX).await?;
-            let Some((key, _)) = read.last() else {
-                break;
-            };
-            last = Some(key.clone());
-            // Throttle even for parts that are already stored, because reading them competes with ingest for the disk.
-            snapshot.throttle(bytes_of(&read)).await;
-            rows.add(read).await?;
-        }
-        let rows = rows.finish().await?;
+        let rows = self.upload_rows(&snapshot, known).await?;
         let listing = PartListing { rows, log, objects };
         self.upload_listing(
             snapshot.group,

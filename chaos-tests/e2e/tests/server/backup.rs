@@ -22,7 +22,9 @@ use crate::support::{
         BROWSER, POLL_INTERVAL, SITE, beacon, count, is_converged, send, wait_for_count,
         wait_for_latest_features, wait_for_ring, wait_until,
     },
-    ringtail, wait_for,
+    ringtail,
+    sealed_shop::{Shop, assert_reports, view},
+    wait_for,
 };
 use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
 
@@ -445,6 +447,47 @@ async fn second_backup_is_incremental_and_survives_deletion_of_the_first() {
     let (data, _) = restore(&at, &[]);
     let other = TestNode::start_with(data, &[], S3_ENVIRONMENT);
     wait_for_count(&other, &token, 25).await;
+}
+
+#[tokio::test]
+async fn unchanged_rows_are_skipped_only_where_their_parts_are_stored() {
+    let environment = [("RINGTAIL_HISTORY_SEAL_DAYS", "0")];
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
+    let token = &add_site_and_get_token(&node).await;
+    // Random paths make rows of over 8 MiB, so that at least one part is full.
+    let views = (0..16_000_u32).map(|number| {
+        let bytes =
+            (0..6).flat_map(|part| *blake3::hash(&(6 * number + part).to_be_bytes()).as_bytes());
+        let page = String::from_iter(bytes.map(|byte| format!("/p{byte}")));
+        view(
+            &format!("02-{}T10:00", 10 + number / 1_000),
+            &format!("v{}", number / 10),
+            &page,
+        )
+    });
+    Shop { node: &node, token }.import(&Vec::from_iter(views));
+    let node = TestNode::start_with(node.terminate().await, &[], &environment);
+    let (shop, stores) = (
+        Shop { node: &node, token },
+        [(); 2].map(|()| tempfile::tempdir().unwrap()),
+    );
+    wait_for(async || {
+        back_up(&node, token, &url(stores[0].path())).await;
+        ensure!(
+            node.prometheus_value("ringtail_backup_skipped_bytes_total")
+                .await
+                > 0
+        );
+        Ok(())
+    })
+    .await;
+    shop.import(&[view("02-10T10:30", "late", "/late")]);
+    let reports = shop.reports_with(16_001).await;
+    for at in stores.iter().map(|store| url(store.path())) {
+        back_up(&node, token, &at).await;
+        let restored = TestNode::start_with(restore(&at, &[]).0, &[], &environment);
+        assert_reports(&restored, &restored.token(), &reports).await;
+    }
 }
 
 #[tokio::test]

@@ -162,6 +162,21 @@ impl GroupSnapshotView {
         Ok(read.map_err(|_| PartitionError::Stopping(self.group))??)
     }
 
+    /// See [`GroupSnapshot::fingerprint`].
+    ///
+    /// # Errors
+    /// Fails if the store cannot be read.
+    #[boxed]
+    pub async fn fingerprint(
+        &self,
+        after: Bytes,
+        through: Bytes,
+    ) -> Result<Option<u128>, PartitionError> {
+        let rows = Arc::clone(&self.rows);
+        let read = spawn_blocking(move || rows.fingerprint(&after, &through)).await;
+        Ok(read.map_err(|_| PartitionError::Stopping(self.group))??)
+    }
+
     /// Accounts for `bytes` sent and sleeps as long as the node's snapshot rate limit requires, so that ingest keeps
     /// priority.
     #[boxed]

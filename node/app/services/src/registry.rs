@@ -342,6 +342,7 @@ fn backups(deps: &ServiceDeps, access: &AccessControl, ring: &RingAdminService) 
         peers: deps.peers.clone(),
         clock: Arc::clone(&deps.clock),
         uploads: GroupUploader {
+            known_parts: Arc::default(),
             partitions: Arc::clone(&deps.partitions),
             archive_service: deps.archive.clone(),
             cluster: deps.identity.cluster.to_string().into(),

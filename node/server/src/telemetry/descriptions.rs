@@ -128,6 +128,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "Unix time at which the ring's last verified backup began, or 0 if there is none.",
     ),
     (
+        "ringtail_backup_skipped_bytes_total",
+        "Bytes of backup parts whose rows were not read, because they were unchanged.",
+    ),
+    (
         "ringtail_backup_uploaded_bytes_total",
         "Bytes uploaded for backups.",
     ),

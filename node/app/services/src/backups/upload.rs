@@ -8,7 +8,7 @@ use futures::{
     stream::{self, BoxStream},
 };
 use ringtail_archive::{ArchiveError, BackupStore, GroupBackup, StoreLocation};
-use ringtail_backup::{BackupError, UploadProgress, UploadTotals, Uploader};
+use ringtail_backup::{BackupError, KnownParts, UploadProgress, UploadTotals, Uploader};
 use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, GroupId};
 use tokio::time::sleep;
@@ -25,6 +25,7 @@ pub(crate) struct GroupUploader {
     pub(crate) archive_service: ArchiveService,
     /// The ID of the cluster that the backups belong to.
     pub(crate) cluster: Arc<str>,
+    pub(crate) known_parts: Arc<KnownParts>,
 }
 
 /// A request to upload one group.
@@ -94,7 +95,7 @@ impl GroupUploader {
         };
         let archive = self.archive_service.archive();
         uploader
-            .upload_partition(snapshot, archive.as_deref())
+            .upload_partition(snapshot, archive.as_deref(), &self.known_parts)
             .await
     }
 }
