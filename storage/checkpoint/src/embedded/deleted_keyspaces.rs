@@ -1,10 +1,13 @@
 //! Closes the files of deleted keyspaces. The engine removes a directory once its last reader has ended, but keeps the
 //! tables in its cache of descriptors, where they stay readable and occupy the disk.
 
-use std::{path::PathBuf, sync::Arc};
+use std::{fs, path::PathBuf, sync::Arc};
 
 use fjall::Keyspace;
-use lsm_tree::{AbstractTree, DescriptorTable, SequenceNumberCounter, Table, TableId, TreeId};
+use lsm_tree::{
+    AbstractTree, DescriptorTable, SequenceNumberCounter, Table, TableId, TreeId,
+    file::CURRENT_VERSION_FILE,
+};
 
 use super::engine::tree_of;
 
@@ -22,6 +25,19 @@ struct OpenTables {
     /// The ids of all tables lie between these two, even if a compaction is still running.
     first_id: TableId,
     next_id: SequenceNumberCounter,
+}
+
+impl OpenTables {
+    fn is_removed(&self) -> bool {
+        // The engine removes this file first, and does not retry the rest after a failure.
+        if matches!(
+            self.directory.join(CURRENT_VERSION_FILE).try_exists(),
+            Ok(false)
+        ) {
+            let _ = fs::remove_dir_all(&self.directory);
+        }
+        matches!(self.directory.try_exists(), Ok(false))
+    }
 }
 
 impl DeletedKeyspaces {
@@ -44,10 +60,7 @@ impl DeletedKeyspaces {
 
     /// Closes the tables of the removed directories. Returns true if no directory is left.
     pub(super) fn close_removed(&mut self) -> bool {
-        for removed in self
-            .open
-            .extract_if(.., |it| matches!(it.directory.try_exists(), Ok(false)))
-        {
+        for removed in self.open.extract_if(.., |it| it.is_removed()) {
             if let Some(descriptors) = removed.descriptors {
                 (removed.first_id..removed.next_id.get())
                     .for_each(|id| descriptors.remove_for_table(&(removed.tree, id).into()));

@@ -86,11 +86,12 @@ impl SharedStoreState {
             .delete_keyspace(FILLER)
             .map_err(|error| self.fail(error))?;
         drop(engine);
-        let is_purged = purged.and_then(|it| {
-            Ok(it && before.is_disjoint(&journals(store)?) && self.wait_until_deleted()?)
-        });
-        self.shrink_catalog()?;
-        is_purged
+        let is_purged =
+            purged? && before.is_disjoint(&journals(store)?) && self.wait_until_deleted()?;
+        if is_purged && self.require_above_reserve(FILLER_BYTES).is_ok() {
+            self.shrink_catalog()?;
+        }
+        Ok(is_purged)
     }
 
     /// Waits until the files of all deleted keyspaces are gone. Returns false on timeout.
