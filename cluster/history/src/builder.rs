@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc, time::Duration};
 
+use futures::{StreamExt as _, stream};
 use parking_lot::Mutex;
 use ringtail_archive::{Archive, ArchiveSelection, Replay};
 use ringtail_partition::{GenerationBuild, Partitions, PendingBuild};
@@ -81,35 +82,46 @@ impl GenerationBuilder {
         self.progress.lock().get(&site).copied()
     }
 
-    /// Builds all generations that local replicas lack, one after another, and returns the number that completed. A
-    /// failed build resumes from its last checkpoint in the next round.
+    /// Builds all generations that local replicas lack, and returns the number that completed. A failed build resumes
+    /// from its last checkpoint in the next round.
     #[boxed]
     pub async fn run_once(&self) -> usize {
-        let mut built = 0;
-        let mut pending_sites = Vec::new();
-        for group in self.partitions.hosted() {
-            for pending_build in self.partitions.pending_builds(group).unwrap_or_default() {
-                let site = pending_build.site;
-                pending_sites.push(site);
-                if self.desired_state.is_paused(site) {
-                    continue;
-                }
-                match self.build(group, &pending_build).await {
-                    Ok(true) => {
-                        built += 1;
-                        tracing::info!(%group, %site, "reprocess: a generation is complete");
-                    }
-                    Ok(false) => tracing::info!(%group, %site, "reprocess: paused"),
-                    Err(error) => {
-                        metrics::counter!("ringtail_reprocess_failures_total").increment(1);
-                        tracing::warn!(%group, %site, %error, "reprocess: a build failed and will be retried");
-                    }
-                }
+        let groups = self.partitions.hosted().into_iter();
+        let pending = Vec::from_iter(groups.flat_map(|group| {
+            self.partitions
+                .pending_builds(group)
+                .unwrap_or_default()
+                .into_iter()
+                .map(move |it| (group, it))
+        }));
+        let builds = Vec::from_iter(pending.iter().map(|(group, it)| self.try_build(*group, it)));
+        let completed: Vec<bool> = stream::iter(builds)
+            .buffer_unordered(self.options.builds_max)
+            .collect()
+            .await;
+        self.progress
+            .lock()
+            .retain(|site, _| pending.iter().any(|(_, it)| it.site == *site));
+        completed.into_iter().map(usize::from).sum()
+    }
+
+    /// Logs the outcome of a build, and returns true if the generation is complete.
+    async fn try_build(&self, group: GroupId, pending_build: &PendingBuild) -> bool {
+        let site = pending_build.site;
+        if self.desired_state.is_paused(site) {
+            return false;
+        }
+        // The box keeps the builds that have not started small.
+        let outcome = Box::pin(self.build(group, pending_build)).await;
+        match &outcome {
+            Ok(true) => tracing::info!(%group, %site, "reprocess: a generation is complete"),
+            Ok(false) => tracing::info!(%group, %site, "reprocess: paused"),
+            Err(error) => {
+                metrics::counter!("ringtail_reprocess_failures_total").increment(1);
+                tracing::warn!(%group, %site, %error, "reprocess: a build failed and will be retried");
             }
         }
-        let mut progress = self.progress.lock();
-        progress.retain(|site, _| pending_sites.contains(site));
-        built
+        outcome.unwrap_or(false)
     }
 
     /// Returns true if the generation is complete and false if it is paused.

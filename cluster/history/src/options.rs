@@ -43,6 +43,8 @@ pub struct HistoryOptions {
     pub release_wait_ms_max: u64,
     /// The number of events after which a generation build is checkpointed. Default 200,000.
     pub build_events_max: usize,
+    /// The number of generations that are built at the same time. It must not be 0. Default 2.
+    pub builds_max: usize,
 }
 
 impl Default for HistoryOptions {
@@ -65,6 +67,7 @@ impl Default for HistoryOptions {
             sealed_file_bytes_max: 32 << 20,
             release_wait_ms_max: 10 * 60_000,
             build_events_max: 200_000,
+            builds_max: 2,
         }
     }
 }

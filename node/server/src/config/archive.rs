@@ -32,9 +32,11 @@ pub(crate) async fn open(
     config: &Config,
     data: &DataDirectory,
 ) -> Result<ArchiveService, ExitError> {
+    let by_memory = config.memory_limit().history_options();
     let history = HistoryOptions {
         archive_age_ms_max: config.archive_seal_seconds_max * 1_000,
-        ..config.memory_limit().history_options()
+        builds_max: by_memory.builds_max.min(config.threads.max(1)),
+        ..by_memory
     };
     let opened = ArchiveService::open(
         options(config, data)?,
