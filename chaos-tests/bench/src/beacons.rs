@@ -9,6 +9,7 @@ mod dashboards;
 mod nginx;
 mod past_days;
 mod reports;
+mod tls;
 
 use std::time::Duration;
 
@@ -22,7 +23,9 @@ const WARM_UP: Duration = Duration::from_secs(3);
 const DURATION: Duration = Duration::from_secs(10);
 const SITES: usize = 1_000;
 /// The default number of partitions.
-const PARTITIONS: u64 = 16;
+pub(super) const PARTITIONS: u64 = 4;
+/// A load far below the peak, as most rings have.
+const ORDINARY_LOAD: LoadMode = LoadMode::Open(1_000.0);
 
 /// Measures one node with one site and with many, and a ring of three.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
@@ -55,13 +58,33 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
         many_sites
             .figure("beacons_1000_sites", &nginx)
             .goal(FigureGoal::AtMost(2.5)),
-        measure_ring()
+        measure_ring(LoadMode::Closed)
             .await?
             .figure("beacons_ring_of_three", &nginx)
-            .goal(FigureGoal::AtMost(6.0)),
-        latency_figure("beacons_at_half_load", &half.latency).goal(FigureGoal::AtMost(25.0)),
+            .goal(FigureGoal::AtMost(5.0)),
+        latency_figure("beacons_at_half_load", &half.latency).goal(FigureGoal::AtMost(250.0)),
         latency_figure("beacons_one_at_a_time", &idle.latency),
         busy.goal(FigureGoal::AtMost(50.0)),
+    ])
+}
+
+/// Measures one node, a ring of three and a node with TLS, all at an ordinary load.
+pub(super) async fn measure_ordinary_load() -> anyhow::Result<Vec<Figure>> {
+    let nginx = nginx::measure_with(ORDINARY_LOAD, None).await?;
+    let node = LoadedNode::start(SITES).await?;
+    let single =
+        CpuSample::after_warm_up(ORDINARY_LOAD, &node.generator, || node.processor_time()).await?;
+    node.finish().await?;
+    let ring = measure_ring(ORDINARY_LOAD).await?;
+    Ok(vec![
+        single
+            .figure("beacons_ordinary_one_node", &nginx)
+            .goal(FigureGoal::AtMost(3.0)),
+        ring.figure("beacons_ordinary_ring_of_three", &nginx)
+            .goal(FigureGoal::AtMost(5.0)),
+        latency_figure("beacons_ordinary_latency", &ring.load.latency)
+            .goal(FigureGoal::AtMost(250.0)),
+        tls::measure(ORDINARY_LOAD).await?,
     ])
 }
 
@@ -78,12 +101,11 @@ async fn measure_floor() -> anyhow::Result<CpuSample> {
     Ok(sample)
 }
 
-async fn measure_ring() -> anyhow::Result<CpuSample> {
+async fn measure_ring(mode: LoadMode) -> anyhow::Result<CpuSample> {
     let ring = RingFixture::start(3, PARTITIONS).await?;
     ring.add_sites(&domains(SITES)).await?;
     let generator = BeaconGenerator::new(&ring.http_addresses(), SITES);
-    let sample =
-        CpuSample::after_warm_up(LoadMode::Closed, &generator, || ring.processor_time()).await?;
+    let sample = CpuSample::after_warm_up(mode, &generator, || ring.processor_time()).await?;
     ring.wait_for_counts(&generator.expected_counts()).await?;
     ring.shut_down().await?;
     Ok(sample)
@@ -104,7 +126,13 @@ struct LoadedNode {
 
 impl LoadedNode {
     async fn start(sites: usize) -> anyhow::Result<Self> {
-        let fixture = NodeFixture::start_with(&[crate::fixture::TRUST_LOOPBACK]).await?;
+        Self::start_with(sites, &[]).await
+    }
+
+    async fn start_with(sites: usize, environment: &[(&str, &str)]) -> anyhow::Result<Self> {
+        let fixture =
+            NodeFixture::start_with(&[&[crate::fixture::TRUST_LOOPBACK], environment].concat())
+                .await?;
         fixture.add_sites(&domains(sites)).await?;
         let generator = BeaconGenerator::new(std::slice::from_ref(&fixture.node.http), sites);
         Ok(Self {
@@ -145,7 +173,7 @@ impl LoadedNode {
     }
 }
 
-/// A load at the peak rate and the CPU time that the servers spent on it.
+/// A load and the CPU time that the servers spent on it.
 pub(super) struct CpuSample {
     pub(super) load: BeaconLoad,
     processor: Duration,

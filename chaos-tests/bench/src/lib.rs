@@ -72,9 +72,14 @@ macro_rules! measurement {
 }
 
 /// All benchmarks, in the order in which they run.
-pub const BENCHMARKS: [Benchmark; 41] = [
+pub const BENCHMARKS: [Benchmark; 42] = [
     measurement!(idle, true),
     measurement!(beacons, true),
+    Benchmark {
+        name: "beacons_ordinary",
+        is_default: true,
+        measure: || Box::pin(beacons::measure_ordinary_load()),
+    },
     measurement!(grpc_stream, true),
     measurement!(dialects, true),
     measurement!(apply, true),

@@ -22,7 +22,7 @@ use crate::{
 
 const SITES: usize = 1_000;
 /// The number of partitions of the ring and of the topic.
-const PARTITIONS: u64 = 16;
+const PARTITIONS: u64 = crate::beacons::PARTITIONS;
 const BEACONS_WARM_UP: Duration = Duration::from_secs(5);
 const BEACONS_DURATION: Duration = Duration::from_secs(15);
 const BATCH: usize = 100;

@@ -177,7 +177,13 @@ async fn handle_ingest(ring: Arc<SimRing>, router: Router, request: IngestReques
         events,
         reply,
     } = request;
-    let mut submission = match router.submit(site, events, None) {
+    // Half of the sites send beacons, so that faults also meet their rounds.
+    let submitted = if site.0.is_multiple_of(2) {
+        router.submit_beacon(site, events)
+    } else {
+        router.submit(site, events, None)
+    };
+    let mut submission = match submitted {
         Ok(submission) => submission,
         Err(error) => return drop(reply.send(Err(error.to_string()))),
     };

@@ -147,11 +147,20 @@ impl PartitionMachine {
                 (message, request)
             })
             .collect();
-        for (work, (message, request)) in plan.sites.iter().zip(sent) {
+        let mut reported = Vec::new();
+        // A group's actors share a thread and respond in order. Waiting for the last one first wakes this task only once.
+        for (work, (message, request)) in plan.sites.iter().zip(sent).rev() {
             let codes = self.await_response(work.site, &message, request).await?;
-            copy_codes_to_replies(work, &message.slices, &codes, &mut plan.replies)
-                .map_err(|error| self.partition.site_error(work.site, error))?;
+            copy_codes_to_replies(
+                work,
+                &message.slices,
+                &codes,
+                &mut plan.replies,
+                &mut reported,
+            )
+            .map_err(|error| self.partition.site_error(work.site, error))?;
         }
+        count_verdicts(&reported);
         Ok(())
     }
 
@@ -332,12 +341,13 @@ impl ApplyPlan {
     }
 }
 
-/// Copies a site's codes into their ranges in the entries' replies.
+/// Copies a site's codes into their ranges in the entries' replies, and those of events also to `reported`.
 fn copy_codes_to_replies(
     work: &SiteWork,
     slices: &[Slice],
     mut codes: &[u8],
     replies: &mut [BytesMut],
+    reported: &mut Vec<u8>,
 ) -> Result<(), SiteError> {
     for (reply_range, slice) in work.reply_ranges.iter().zip(slices) {
         let mismatch = SiteError::Verdicts {
@@ -357,7 +367,7 @@ fn copy_codes_to_replies(
             Some(target) if target.len() == own.len() => {
                 target.copy_from_slice(own);
                 if !slice.is_command() {
-                    count_verdicts(own);
+                    reported.extend_from_slice(own);
                 }
             }
             _ => return Err(mismatch),

@@ -11,7 +11,8 @@ use ringtail_runtime::Clock;
 use tokio::sync::oneshot;
 
 use crate::{
-    GroupLeadership, LeaderLink, ReplicatedLog, RouterOptions,
+    GroupLeadership, Leader, LeaderLink, ReplicatedLog, RouterOptions,
+    arrival_times::ArrivalTimes,
     batcher_state::{Outage, Pipeline},
     entry::InFlightEntry,
     inbox::Inbox,
@@ -57,6 +58,7 @@ pub(crate) struct BatcherDeps {
     pub(crate) router: crate::router::divided::WeakRouter,
     pub(crate) inbox: Arc<Inbox>,
     pub(crate) rounds: Arc<Rounds>,
+    pub(crate) arrival_times: Arc<ArrivalTimes>,
     pub(crate) leadership: Arc<dyn GroupLeadership>,
     pub(crate) link: Arc<dyn LeaderLink>,
     pub(crate) clock: Arc<dyn Clock>,
@@ -107,6 +109,7 @@ impl Handler<Drain> for Batcher {
     type Result = ();
 
     fn handle(&mut self, Drain(done): Drain, context: &mut Self::Context) {
+        self.deps.inbox.release_beacons();
         self.collect();
         self.deps.inbox.close();
         self.drain_waiters.push(done);
@@ -144,8 +147,29 @@ impl Batcher {
     /// Moves the submissions from the inbox to the queue.
     fn collect(&mut self) {
         self.deps.inbox.take_into(&mut self.collected);
+        self.assign_arrival_times();
         for item in self.collected.drain(..) {
             self.queue.push(item);
+        }
+    }
+
+    fn assign_arrival_times(&mut self) {
+        let (times, now, mut own_leader_time) =
+            (&self.deps.arrival_times, self.deps.clock.now(), None);
+        match (self.deps.leadership.leader(), &self.log) {
+            (Leader::Here, Some(log)) => own_leader_time = Some(self.next_leader_time(&**log)),
+            (Leader::Peer(_), Some(log)) => times.record_peer_time(log.leader_time(), now),
+            _ => {}
+        }
+        for item in &mut self.collected {
+            if let QueuedSubmission::Events {
+                events,
+                beacon_time: Some(time),
+                ..
+            } = item
+            {
+                times.assign(events, *time, now, own_leader_time);
+            }
         }
     }
 

@@ -11,6 +11,8 @@ pub(crate) struct Inbox(Mutex<InboxState>);
 #[derive(Default)]
 struct InboxState {
     items: Vec<QueuedSubmission>,
+    /// The beacons that wait for the end of their round.
+    beacons: Vec<QueuedSubmission>,
     /// True if the batcher has been told to collect the items.
     is_notified: bool,
     is_closed: bool,
@@ -23,8 +25,26 @@ impl Inbox {
         if state.is_closed {
             return Err(RouteError::Stopping);
         }
-        state.items.push(item);
+        let InboxState { items, beacons, .. } = &mut *state;
+        match item {
+            QueuedSubmission::Events {
+                beacon_time: Some(_),
+                ..
+            } => beacons.push(item),
+            QueuedSubmission::Encoded { .. } => items.push(item),
+            // This node's submissions keep their order, and the beacons can share the entry.
+            _ => {
+                items.append(beacons);
+                items.push(item);
+            }
+        }
         Ok(())
+    }
+
+    /// Lets the batcher collect the waiting beacons.
+    pub(crate) fn release_beacons(&self) {
+        let InboxState { items, beacons, .. } = &mut *self.0.lock();
+        items.append(beacons);
     }
 
     /// Returns true if the caller must notify the batcher, because there are items and no notification is pending.
@@ -45,9 +65,12 @@ impl Inbox {
         let items = {
             let mut state = self.0.lock();
             state.is_closed = true;
-            std::mem::take(&mut state.items)
+            [
+                std::mem::take(&mut state.items),
+                std::mem::take(&mut state.beacons),
+            ]
         };
-        for item in items {
+        for item in items.into_iter().flatten() {
             item.reject(&RouteError::Stopping);
         }
     }

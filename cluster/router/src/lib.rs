@@ -18,6 +18,7 @@
 //! [`Clock`](ringtail_runtime::Clock) for time.
 
 mod admission;
+mod arrival_times;
 mod batcher;
 mod batcher_state;
 mod budget;

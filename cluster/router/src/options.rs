@@ -26,6 +26,10 @@ pub struct RouterOptions {
     pub round_ms_min: u64,
     /// The duration of a round while commits are slow and submissions keep arriving, in milliseconds.
     pub round_ms_max: u64,
+    /// The longest time for which beacons are gathered, in milliseconds.
+    pub beacon_round_ms_max: u64,
+    /// The number of beacons at which their round ends.
+    pub round_beacons_max: usize,
     /// The maximum number of events per site between submission and verdict.
     pub site_events_in_flight_max: usize,
     /// The maximum number of bytes of all sites between submission and verdict.
@@ -71,6 +75,8 @@ impl Default for RouterOptions {
             round_submissions_min: 16,
             round_ms_min: 5,
             round_ms_max: 20,
+            beacon_round_ms_max: 200,
+            round_beacons_max: 2_048,
             site_events_in_flight_max: 65_536,
             bytes_in_flight_max: 256 << 20,
             quorum_wait_ms_max: 1_500,

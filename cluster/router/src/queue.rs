@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use ringtail_proto::{
-    Event, SiteId,
+    Event, SiteId, UnixMillis,
     stored::{ImportMark, SiteCommand},
 };
 
@@ -21,6 +21,8 @@ pub(crate) enum QueuedSubmission {
         site: SiteId,
         events: Vec<Event>,
         import: Option<ImportMark>,
+        /// The time at which the events arrived, if they are a beacon.
+        beacon_time: Option<UnixMillis>,
         bytes: usize,
         reply_sender: ReplySender<Applied>,
         admission_permit: AdmissionPermit,
@@ -122,6 +124,7 @@ impl SubmissionQueue {
                     bytes,
                     reply_sender,
                     admission_permit,
+                    ..
                 } if pending.has_capacity(events.len(), bytes, import.is_some(), options) => {
                     drop(admission_permit);
                     pending.add(site, events, import, bytes, reply_sender);

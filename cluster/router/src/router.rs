@@ -1,5 +1,6 @@
 //! The router, which delivers a site's submissions to the log of its group.
 
+pub(crate) mod beacon_rounds;
 pub(crate) mod divided;
 mod encoded;
 mod group_queue;
@@ -89,6 +90,7 @@ struct RouterInner {
     routes: ArcSwap<Routes>,
     batchers: start::BatcherFactory,
     rounds: Arc<Rounds>,
+    beacon_rounds: Arc<beacon_rounds::BeaconRounds>,
     /// Ends the task that runs the rounds.
     shut_down: Notify,
     budget: Arc<Budget>,
@@ -170,7 +172,21 @@ impl Router {
         events: Vec<Event>,
         import: Option<ImportMark>,
     ) -> Result<Submission, RouteError> {
-        let submitted = self.try_submit(site, events, import);
+        let submitted = self.try_submit(site, events, import, None);
+        self.count_rejection(submitted)
+    }
+
+    /// Like [`Self::submit`], for events that may wait for [`RouterOptions::beacon_round_ms_max`].
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::submit`].
+    pub fn submit_beacon(
+        &self,
+        site: SiteId,
+        events: Vec<Event>,
+    ) -> Result<Submission, RouteError> {
+        let submitted = self.try_submit(site, events, None, Some(self.inner.beacon_rounds.now()));
         self.count_rejection(submitted)
     }
 
@@ -234,6 +250,7 @@ impl Router {
         site: SiteId,
         events: Vec<Event>,
         import: Option<ImportMark>,
+        beacon_time: Option<UnixMillis>,
     ) -> Result<Submission, RouteError> {
         self.inner.gate.check_events()?;
         let (count, bytes) = (
@@ -270,40 +287,75 @@ impl Router {
             site,
             events,
             import,
+            beacon_time,
             bytes,
             reply_sender,
             admission_permit,
         })?;
-        self.notify_batcher(&group_queue, count, is_live);
+        self.notify_batcher(&group_queue, count, is_live, beacon_time.is_some());
         self.inner.metrics.submitted(count, self.bytes_in_flight());
         Ok(submission)
     }
 
     /// Makes the batcher collect a submission from its inbox, now or at the end of a round.
-    fn notify_batcher(&self, group_queue: &GroupQueue, events: usize, may_wait: bool) {
-        let in_flight = self.inner.budget.submissions_in_flight();
-        if !(may_wait && self.inner.rounds.join(events, in_flight)) {
+    fn notify_batcher(
+        &self,
+        group_queue: &GroupQueue,
+        events: usize,
+        may_wait: bool,
+        is_beacon: bool,
+    ) {
+        let RouterInner {
+            budget,
+            rounds,
+            beacon_rounds,
+            ..
+        } = &*self.inner;
+        let in_flight = budget.submissions_in_flight();
+        if is_beacon {
+            if beacon_rounds.join(in_flight) {
+                return;
+            }
+            group_queue.inbox.release_beacons();
+        }
+        // Waiting beacons do not make the node busy.
+        if !(may_wait && rounds.join(events, in_flight.saturating_sub(beacon_rounds.waiting()))) {
             group_queue.flush();
         }
     }
 
     /// Notifies the batchers at the end of each round. Runs until the router shuts down.
     async fn run_rounds(self) {
+        let for_all = |flush: fn(&GroupQueue)| {
+            self.inner
+                .routes
+                .load()
+                .queues
+                .values()
+                .for_each(|it| flush(it))
+        };
         let rounds = async {
             loop {
                 self.inner.rounds.wait_for_end().await;
-                self.inner
-                    .routes
-                    .load()
-                    .queues
-                    .values()
-                    .for_each(|it| it.flush());
+                for_all(GroupQueue::flush);
+            }
+        };
+        let beacon_rounds = async {
+            loop {
+                if self.inner.beacon_rounds.wait_for_end().await {
+                    // The other nodes end their rounds now too. A leader waits for their entries, and proposes all at once.
+                    for_all(GroupQueue::forward_beacons);
+                    tokio::time::sleep(beacon_rounds::CLOSING_TIME).await;
+                }
+                self.inner.beacon_rounds.finish_closing();
+                for_all(GroupQueue::flush_beacons);
             }
         };
         tokio::select! {
             biased;
             () = self.inner.shut_down.notified() => {}
             () = rounds => {}
+            () = beacon_rounds => {}
         }
     }
 

@@ -10,6 +10,7 @@ mod grpc_server;
 mod http_limits;
 mod http_server;
 mod partial_request;
+mod short_path;
 mod slots;
 #[cfg(test)]
 mod tests;
@@ -19,6 +20,7 @@ use std::{io, net::TcpListener, sync::Arc, time::Duration};
 use actix_web::web::ServiceConfig;
 use metrics_exporter_prometheus::PrometheusHandle;
 use ringtail_api::{grpc_routes, hide_metrics, metrics_route, ready_routes, replaying_routes};
+use ringtail_gateway::PlainBeacons;
 use ringtail_membership::NodeLifecycle;
 use ringtail_proto::wire;
 use tokio_rustls::TlsAcceptor;
@@ -88,6 +90,10 @@ impl Frontend {
         };
         let options = HttpOptions {
             limits: limits.clone(),
+            short_path: Some(Arc::new(short_path::ShortPath {
+                beacons: PlainBeacons::new(Arc::clone(&node.gateway)),
+                health: Arc::clone(&node.health),
+            })),
             threads: config.threads,
             connections_max: (connections_max - connections_max / GRPC_SHARE) as usize,
             drain_seconds_max: config.drain_seconds_max,
@@ -146,6 +152,7 @@ pub(crate) fn start_small_server(
     let fail = |error: io::Error| ExitError::new(ExitKind::Address, format!("http: {error}"));
     let options = HttpOptions {
         limits: ClientLimits::default(),
+        short_path: None,
         threads: 1,
         connections_max: SMALL_SERVER_CONNECTIONS_MAX,
         drain_seconds_max: 0,

@@ -31,8 +31,8 @@ const LOG_CACHE_BYTES_MIN: u64 = 512 << 10;
 const REPORT_CACHE_BYTES_MAX: u64 = 512 << 20;
 /// With less memory, the reports of one dashboard could not run concurrently.
 const QUERY_BYTES_MIN: u64 = 128 << 20;
-/// One pending request is allowed for each 512 KiB of the limit. It takes about 30 KiB with its connection.
-const BYTES_PER_PENDING_REQUEST: u64 = 512 << 10;
+/// One pending request is allowed for each 384 KiB of the limit. Unless it is a plain beacon, it takes about 30 KiB with its connection.
+const BYTES_PER_PENDING_REQUEST: u64 = 384 << 10;
 const INTERVAL: Duration = Duration::from_millis(500);
 
 /// The memory limit of a node, in bytes.
@@ -112,6 +112,7 @@ impl MemoryLimit {
         let mut options = HistoryOptions::default();
         let gibibytes = usize::try_from(self.0 >> 30).unwrap_or(usize::MAX);
         options.concurrent_groups_max = gibibytes.clamp(1, options.concurrent_groups_max);
+        options.builds_max = gibibytes.max(1);
         options.batch_bytes_max = options.batch_bytes_max.min(self.0 / 128);
         options.archive_log_bytes_max = options.archive_log_bytes_max.min(options.batch_bytes_max);
         options.sealed_file_bytes_max = options.sealed_file_bytes_max.min(self.0 / 128);
@@ -190,7 +191,7 @@ mod tests {
 
     #[test]
     fn pending_requests_are_limited_by_memory_and_connections() {
-        assert_eq!(LIMIT.pending_requests_max(50_000), 2_048);
+        assert_eq!(LIMIT.pending_requests_max(50_000), 2_730);
         assert_eq!(LIMIT.pending_requests_max(1_000), 500);
     }
 

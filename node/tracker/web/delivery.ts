@@ -9,6 +9,9 @@ const queuedEventsMax = 20;
 const queuedMsMax = 18e5;
 /** Browsers reject `keepalive` requests beyond a total of 64 KiB. This limit leaves room for a page view. */
 const keepaliveBytesMax = 6e4;
+/** The limits of the events that share a request. A character takes up to three bytes. */
+const listedEventsMax = 9;
+const listedCharsMax = 2e3;
 
 /** The request body, the number of attempts, and the time of the first attempt. */
 type QueuedEvent = [body: string, attempts: number, since: number];
@@ -19,7 +22,11 @@ export interface Outcome {
 export type Callback = (outcome: Outcome) => void;
 export type Deliver = (event: object, callback?: Callback) => void;
 
+type Outgoing = [item: QueuedEvent, callback?: Callback | undefined];
+
 let endpoint: string;
+/** The events of the running script, which are sent when it ends. */
+const unsent: Outgoing[] = [];
 /** The events that are in flight or waiting for a retry. */
 let queue: QueuedEvent[] = [];
 let timer: number | undefined;
@@ -39,40 +46,60 @@ function saveQueue(): void {
   if (queue[0] && !timer) timer = setTimeout(resend, 1e3 * 4 ** queue[0][1]);
 }
 
-function attempt(item: QueuedEvent, callback?: Callback): void {
-  item[1]++;
+/** Sends one event, or several as a list. */
+function attempt(events: Outgoing[]): void {
+  const bodies = events.map(([item]) => item[0]).join();
+  const body = events[1] ? `[${bodies}]` : bodies;
+  events.map(([item]) => item[1]++);
   fetch(endpoint, {
     method: "POST",
     // `keepalive` lets the request outlive the page. A string body is sent as text/plain, which needs no CORS preflight.
-    keepalive: new Blob([item[0]]).size < keepaliveBytesMax,
-    body: item[0],
+    keepalive: new Blob([body]).size < keepaliveBytesMax,
+    body,
   })
     .catch((error) => ({ error }))
-    .then((outcome: Outcome) => {
-      // After a network error the status is undefined, so the comparison is false.
-      const isFinal = outcome.status! < 500 && outcome.status !== 429;
-      if (isFinal) queue = queue.filter((other) => other !== item);
-      // Storage is used only after a failure.
-      if (!isFinal || item[1] > 1) saveQueue();
-      if (callback) callback(outcome);
-    });
+    .then((outcome: Outcome) =>
+      // Each event is finished in its own promise, so that a callback that throws affects no other.
+      events.map(async ([item, callback]) => {
+        // After a network error the status is undefined, so the comparison is false.
+        const isFinal = outcome.status! < 500 && outcome.status !== 429;
+        // An older node or a proxy may reject a list.
+        if (isFinal && events[1] && outcome.status! > 399 && queue.includes(item)) return attempt([[item, callback]]);
+        if (isFinal) queue = queue.filter((other) => other !== item);
+        // Storage is used only after a failure.
+        if (!isFinal || item[1] > 1) saveQueue();
+        if (callback) callback(outcome);
+      }),
+    );
+}
+
+function flush(): void {
+  if (unsent[0]) attempt(unsent.splice(0));
 }
 
 function resend(): void {
   clearTimeout(timer);
   timer = 0;
   saveQueue();
-  queue.map((item) => attempt(item));
+  queue.map((item) => attempt([[item]]));
 }
 
 export const deliver: Deliver = (event, callback) => {
   const item: QueuedEvent = [JSON.stringify({ id: uuid(), ...event }), 0, Date.now()];
   queue.push(item);
-  attempt(item, callback);
+  // A large event would cost the others their `keepalive`. A closing page could not resend a list that is rejected.
+  if (item[0].length > listedCharsMax || document.hidden) {
+    flush();
+    attempt([[item, callback]]);
+  } else if (unsent.push([item, callback]) < listedEventsMax) {
+    // A microtask still runs before a navigation, unlike a timer.
+    queueMicrotask(flush);
+  } else flush();
 };
 
 /** Drops all queued events. Requests in flight are not retried. */
 export function clearQueue(): void {
+  flush();
   queue = [];
   saveQueue();
 }

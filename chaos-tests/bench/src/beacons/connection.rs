@@ -7,6 +7,12 @@ use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
 };
+use tokio_rustls::{TlsConnector, client::TlsStream};
+use tokio_util::either::Either;
+
+pub(super) const TLS_HOST: &str = "localhost";
+/// A browser sends about this many beacons over one TLS connection.
+const BEACONS_PER_HANDSHAKE: u32 = 3;
 
 /// A server's response to a beacon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,15 +28,23 @@ pub(super) enum BeaconOutcome {
 /// A connection to one server.
 pub(super) struct BeaconConnection {
     address: String,
-    stream: TcpStream,
+    tls: Option<TlsConnector>,
+    stream: Either<TcpStream, TlsStream<TcpStream>>,
+    sent: u32,
     response: Vec<u8>,
 }
 
 impl BeaconConnection {
-    pub(super) async fn open(address: &str) -> anyhow::Result<Self> {
+    pub(super) async fn open(address: &str, tls: Option<TlsConnector>) -> anyhow::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
+        let stream = match &tls {
+            Some(tls) => Either::Right(tls.connect(TLS_HOST.try_into()?, stream).await?),
+            None => Either::Left(stream),
+        };
         Ok(Self {
+            tls,
+            sent: 0,
             address: address.to_owned(),
             stream,
             response: Vec::new(),
@@ -39,6 +53,11 @@ impl BeaconConnection {
 
     /// Sends a request and waits for the response. Fails if it is not one of the expected outcomes.
     pub(super) async fn send(&mut self, request: &[u8]) -> anyhow::Result<BeaconOutcome> {
+        if self.tls.is_some() && self.sent == BEACONS_PER_HANDSHAKE {
+            self.stream.shutdown().await?;
+            *self = Self::open(&self.address, self.tls.clone()).await?;
+        }
+        self.sent += 1;
         self.stream.write_all(request).await?;
         self.response.clear();
         let outcome = loop {
@@ -52,7 +71,7 @@ impl BeaconConnection {
         };
         // A server that refuses a request without reading its body closes the connection.
         if outcome == BeaconOutcome::Refused && self.is_closing() {
-            self.stream = Self::open(&self.address).await?.stream;
+            self.stream = Self::open(&self.address, self.tls.clone()).await?.stream;
         }
         Ok(outcome)
     }

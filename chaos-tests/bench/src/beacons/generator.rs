@@ -57,6 +57,8 @@ impl BeaconLoad {
 #[derive(Clone)]
 pub(crate) struct BeaconGenerator {
     nodes: Arc<[String]>,
+    /// If this is set, each connection uses TLS and carries only a few beacons.
+    pub(super) tls: Option<tokio_rustls::TlsConnector>,
     state: Arc<Mutex<GeneratorState>>,
 }
 
@@ -77,6 +79,7 @@ impl BeaconGenerator {
     pub(super) fn continuing(nodes: &[String], traffic: Traffic, acknowledged: Vec<u64>) -> Self {
         Self {
             nodes: nodes.into(),
+            tls: None,
             state: Arc::new(Mutex::new(GeneratorState {
                 traffic,
                 acknowledged,
@@ -131,7 +134,8 @@ impl BeaconGenerator {
             _ => CONNECTIONS,
         };
         let nodes = self.nodes.iter().cycle().take(count as usize);
-        let connections = try_join_all(nodes.map(|node| BeaconConnection::open(node))).await?;
+        let connections =
+            try_join_all(nodes.map(|node| BeaconConnection::open(node, self.tls.clone()))).await?;
         let start = Instant::now();
         let connections = (0..).zip(connections).map(|(number, connection)| {
             let due_times =

@@ -1,6 +1,6 @@
 //! The baseline of the beacon benchmarks: nginx, which answers every request with 202 and stores nothing.
 
-use std::{fs, net::TcpListener, process::Stdio, time::Duration};
+use std::{fs, process::Stdio, time::Duration};
 
 use anyhow::Context as _;
 use tokio::{
@@ -12,6 +12,7 @@ use tokio::{
 use super::{
     CpuSample,
     generator::{BeaconGenerator, LoadMode},
+    tls::TestCertificate,
 };
 use crate::probe;
 
@@ -19,8 +20,22 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Measures the CPU time that one nginx process needs for a beacon.
 pub(super) async fn measure() -> anyhow::Result<CpuSample> {
+    measure_with(LoadMode::Closed, None).await
+}
+
+/// Like [`measure`], under another load.
+pub(super) async fn measure_with(
+    mode: LoadMode,
+    tls: Option<&TestCertificate>,
+) -> anyhow::Result<CpuSample> {
     let folder = tempfile::tempdir()?;
-    let address = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
+    let address = ringtail_harness::process::reserve_address()?;
+    let ssl = tls.map_or_else(String::new, |it| {
+        format!(
+            "ssl; ssl_protocols TLSv1.3; ssl_certificate {}; ssl_certificate_key {}",
+            it.certificate_file, it.key_file
+        )
+    });
     let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
     let temporary = temporary
         .map(|kind| format!("{kind}_temp_path {kind};"))
@@ -28,7 +43,7 @@ pub(super) async fn measure() -> anyhow::Result<CpuSample> {
     let config = format!(
         "daemon off; master_process off; pid pid; error_log stderr; events {{ worker_connections 1024; }}
          http {{ access_log off; keepalive_requests 1000000000; {temporary}
-                 server {{ listen {address}; return 202 ok; }} }}"
+                 server {{ listen {address} {ssl}; return 202 ok; }} }}"
     );
     fs::write(folder.path().join("nginx.conf"), config)?;
     let mut nginx = Command::new("/usr/sbin/nginx")
@@ -39,7 +54,7 @@ pub(super) async fn measure() -> anyhow::Result<CpuSample> {
         .spawn()
         .context("cannot start nginx; on Debian: apt-get install nginx-light")?;
     let listening = async {
-        while TcpStream::connect(address).await.is_err() {
+        while TcpStream::connect(&address).await.is_err() {
             sleep(Duration::from_millis(10)).await;
         }
     };
@@ -47,10 +62,9 @@ pub(super) async fn measure() -> anyhow::Result<CpuSample> {
         .await
         .context("nginx did not start listening in time")?;
     let pid = nginx.id().context("nginx has exited")?;
-    let generator = BeaconGenerator::new(&[address.to_string()], 1);
-    let sample =
-        CpuSample::after_warm_up(LoadMode::Closed, &generator, || probe::processor_time(pid))
-            .await?;
+    let mut generator = BeaconGenerator::new(&[address], 1);
+    generator.tls = tls.map(|it| it.connector.clone());
+    let sample = CpuSample::after_warm_up(mode, &generator, || probe::processor_time(pid)).await?;
     nginx.kill().await?;
     Ok(sample)
 }

@@ -60,6 +60,7 @@ mod rust_client;
 mod sealed;
 mod session;
 mod shared_links;
+mod short_path;
 mod sign_in;
 mod site_settings;
 mod slow_clients;

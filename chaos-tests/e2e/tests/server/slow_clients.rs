@@ -19,7 +19,7 @@ const UPLOAD_BYTES: usize = 1 << 20;
 /// The allowed growth of the node: its budget of 128 MiB, the connections' buffers and the allocator's overhead.
 const GROWTH_MIB_MAX: usize = 500;
 
-async fn begin(url: &str, bytes: &[u8]) -> TcpStream {
+pub(crate) async fn begin(url: &str, bytes: &[u8]) -> TcpStream {
     let mut client = TcpStream::connect(url.trim_start_matches("http://"))
         .await
         .unwrap();
@@ -35,7 +35,7 @@ fn head(path: &str, length: usize) -> String {
     )
 }
 
-async fn read_until_closed(mut client: TcpStream) -> String {
+pub(crate) async fn read_until_closed(mut client: TcpStream) -> String {
     let mut received = Vec::new();
     let closed = timeout(TIMEOUT, client.read_to_end(&mut received)).await;
     assert!(closed.is_ok(), "the connection is still open");

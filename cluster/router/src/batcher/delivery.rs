@@ -192,7 +192,7 @@ impl Batcher {
         self.pipeline.resolve(in_flight.entry.kind);
         let took = self.elapsed_since(started);
         self.deps.metrics.committed(took);
-        // The time of a forwarded entry includes the leader's round, so rounds would lengthen each other.
+        // The time of a forwarded entry depends on the load of another node.
         if leader == Leader::Here {
             self.deps.rounds.record_commit(took);
         }

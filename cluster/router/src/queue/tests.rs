@@ -45,6 +45,7 @@ fn submit(queue: &mut SubmissionQueue, shape: Shape, first_id: u128) -> Submissi
     let (reply_sender, submission) =
         ReplySender::for_events(GROUP, budget_permit.expect("the budget is empty"));
     queue.push(QueuedSubmission::Events {
+        beacon_time: None,
         site: SiteId(site),
         events: (0..count as u128)
             .map(|offset| event(first_id + offset))

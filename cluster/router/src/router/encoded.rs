@@ -156,7 +156,13 @@ impl Router {
             reply_sender,
             admission_permit,
         })?;
-        self.notify_batcher(&group_queue, events, kind == EntryKind::Peer && events > 0);
+
+        let beacon_rounds = &self.inner.beacon_rounds;
+        if !beacon_rounds.is_closing() {
+            // While this node gathers beacons, its peers do too, and their entries have already waited.
+            let may_wait = kind == EntryKind::Peer && events > 0 && beacon_rounds.waiting() == 0;
+            self.notify_batcher(&group_queue, events, may_wait, false);
+        }
         Ok(submission)
     }
 }

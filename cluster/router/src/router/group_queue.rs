@@ -6,7 +6,7 @@ use actix::Addr;
 use ringtail_proto::GroupId;
 
 use crate::{
-    GroupLeadership, RouteError,
+    GroupLeadership, Leader, RouteError,
     admission::AdmissionLimit,
     batcher::{Batcher, Collect},
     inbox::Inbox,
@@ -28,6 +28,19 @@ impl GroupQueue {
         self.inbox.push(item)?;
         self.flush();
         Ok(())
+    }
+
+    /// Passes the waiting beacons to the batcher.
+    pub(crate) fn flush_beacons(&self) {
+        self.inbox.release_beacons();
+        self.flush();
+    }
+
+    /// Like [`Self::flush_beacons`], unless this node leads the group.
+    pub(crate) fn forward_beacons(&self) {
+        if self.leadership.leader() != Leader::Here {
+            self.flush_beacons();
+        }
     }
 
     /// Makes the batcher collect its inbox, unless that is empty.

@@ -13,11 +13,12 @@ use tokio::sync::Notify;
 
 use super::{
     Executor, GroupQueue, GroupRoute, Rounds, Router, RouterDeps, RouterInner, Routes,
-    divided::WeakRouter,
+    beacon_rounds::BeaconRounds, divided::WeakRouter,
 };
 use crate::{
     RouteError, RouterOptions,
     admission::AdmissionLimit,
+    arrival_times::ArrivalTimes,
     batcher::{Batcher, BatcherDeps, Started},
     budget::Budget,
     inbox::Inbox,
@@ -28,6 +29,7 @@ use crate::{
 
 /// The dependencies that only batchers need.
 pub(super) struct BatcherFactory {
+    arrival_times: Arc<ArrivalTimes>,
     clock: Arc<dyn Clock>,
     leaders: Arc<dyn LeaderLink>,
     metrics: Arc<ReplicateMetrics>,
@@ -62,7 +64,9 @@ impl Router {
         } = deps;
         let spool = Spool::open(node, options, Arc::clone(&clock), copies, spool).await?;
         let (own_arbiters, handles) = start_arbiters(executor);
+        let beacon_rounds = Arc::new(BeaconRounds::new(&options, Arc::clone(&clock)));
         let batchers = BatcherFactory {
+            arrival_times: Arc::default(),
             clock,
             leaders,
             metrics: Arc::new(ReplicateMetrics::new()),
@@ -77,6 +81,7 @@ impl Router {
                 }),
                 batchers,
                 rounds: Arc::new(Rounds::new(&options)),
+                beacon_rounds,
                 shut_down: Notify::new(),
                 budget: Budget::new(&options),
                 gate: Arc::default(),
@@ -147,6 +152,7 @@ impl Router {
     ) -> GroupQueue {
         let (inner, inbox) = (&self.inner, Arc::new(Inbox::default()));
         let BatcherFactory {
+            arrival_times,
             clock,
             leaders,
             metrics,
@@ -157,6 +163,7 @@ impl Router {
             router: WeakRouter(Arc::downgrade(inner)),
             inbox: Arc::clone(&inbox),
             rounds: Arc::clone(&inner.rounds),
+            arrival_times: Arc::clone(arrival_times),
             leadership: Arc::clone(&leadership),
             link: Arc::clone(leaders),
             clock: Arc::clone(clock),

@@ -232,9 +232,10 @@ pub(crate) fn mark_rules(events: &mut [Event], metadata_view: &MetadataView) {
         (Feature::ManyValues, EventFlags::MANY_VALUES),
         (Feature::ListedOrders, EventFlags::LISTED_ORDERS),
     ];
+    let level = metadata_view.feature_gate();
     let enabled = rules
         .into_iter()
-        .filter(|(feature, _)| metadata_view.has_feature(*feature));
+        .filter(|(feature, _)| feature.level() <= level);
     let flags = enabled.fold(0, |flags, (_, flag)| flags | flag);
     for event in events {
         event.flags.0 |= flags;
@@ -253,17 +254,36 @@ fn limit_age_before_upgrade(site: SiteId, events: &mut [Event], metadata_view: &
     }
 }
 
+impl RouterSink {
+    fn with_rules(&self, site: SiteId, mut events: Vec<Event>) -> Vec<Event> {
+        mark_rules(&mut events, &self.metadata_view);
+        limit_age_before_upgrade(site, &mut events, &self.metadata_view);
+        events
+    }
+}
+
 #[async_trait::async_trait]
 impl EventSink for RouterSink {
     async fn submit(
         &self,
         site: SiteId,
-        mut events: Vec<Event>,
+        events: Vec<Event>,
     ) -> Result<Box<dyn SinkSubmission>, SinkError> {
-        mark_rules(&mut events, &self.metadata_view);
-        limit_age_before_upgrade(site, &mut events, &self.metadata_view);
-        let submission = self.router.submit(site, events, None).map_err(sink_error)?;
-        Ok(Box::new(RouterSubmission(submission)))
+        let submitted = self
+            .router
+            .submit(site, self.with_rules(site, events), None);
+        Ok(Box::new(RouterSubmission(submitted.map_err(sink_error)?)))
+    }
+
+    async fn submit_beacon(
+        &self,
+        site: SiteId,
+        events: Vec<Event>,
+    ) -> Result<Box<dyn SinkSubmission>, SinkError> {
+        let submitted = self
+            .router
+            .submit_beacon(site, self.with_rules(site, events));
+        Ok(Box::new(RouterSubmission(submitted.map_err(sink_error)?)))
     }
 }
 

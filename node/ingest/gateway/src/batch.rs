@@ -86,6 +86,29 @@ impl EnrichedBatch {
         separate_equal_times(&mut self.events, receipt);
     }
 
+    /// Adds the events of a later beacon for the same site.
+    pub(crate) fn append(&mut self, mut later: Self) {
+        self.events.append(&mut later.events);
+        self.sent.append(&mut later.sent);
+    }
+
+    /// Submits the events as a beacon.
+    pub(crate) async fn send_beacon(
+        self,
+        sink: &dyn EventSink,
+    ) -> Result<InFlightBeacon, CollectError> {
+        let drops = self
+            .sent
+            .iter()
+            .enumerate()
+            .filter_map(|(position, sent)| Some((position, sent.dropped?)))
+            .collect();
+        Ok(InFlightBeacon {
+            submission: sink.submit_beacon(self.site.id(), self.events).await?,
+            drops,
+        })
+    }
+
     /// Submits the events to the sink, unless there are none.
     pub(crate) async fn send(self, sink: &dyn EventSink) -> Result<InFlightBatch, CollectError> {
         let submission = if self.events.is_empty() {
@@ -99,6 +122,36 @@ impl EnrichedBatch {
             dropped: self.dropped,
             ignored_fields: self.ignored_fields,
         })
+    }
+}
+
+/// The submitted events of a beacon for one site.
+pub(crate) struct InFlightBeacon {
+    submission: Box<dyn SinkSubmission>,
+    /// The positions and reasons of the events that were submitted as dropped.
+    drops: Vec<(usize, DropReason)>,
+}
+
+impl InFlightBeacon {
+    /// Waits until the events are durable. If some were submitted as dropped, also waits for their verdicts, and returns
+    /// the drop reasons of those that the site counted anyway.
+    pub(crate) async fn overridden_drops(mut self) -> Result<Vec<DropReason>, CollectError> {
+        self.submission.committed().await?;
+        if self.drops.is_empty() {
+            return Ok(Vec::new());
+        }
+        // The events are durable even if their verdicts do not arrive.
+        let verdicts = self
+            .submission
+            .applied()
+            .await
+            .ok()
+            .flatten()
+            .unwrap_or_default();
+        self.drops.retain(|(position, _)| {
+            !matches!(verdicts.get(*position), None | Some(Verdict::Dropped(_)))
+        });
+        Ok(self.drops.into_iter().map(|(_, reason)| reason).collect())
     }
 }
 
@@ -135,28 +188,6 @@ impl InFlightBatch {
             .dropped
             .sort_unstable_by_key(|dropped| dropped.position);
         Ok(collected)
-    }
-
-    /// Waits until a single event is durable. If the event was submitted as dropped, also waits for its verdict, and
-    /// returns the drop reason if the site counted it anyway.
-    pub(crate) async fn overridden_drop(self) -> Result<Option<DropReason>, CollectError> {
-        let Some(mut submission) = self.submission else {
-            return Ok(None);
-        };
-        submission.committed().await?;
-        let Some(reason) = self.sent.iter().find_map(|sent| sent.dropped) else {
-            return Ok(None);
-        };
-        // The event is durable even if its verdict does not arrive.
-        let verdicts = submission
-            .applied()
-            .await
-            .ok()
-            .flatten()
-            .unwrap_or_default();
-        let is_dropped = |verdict: &Verdict| matches!(verdict, Verdict::Dropped(_));
-        let is_counted = !verdicts.is_empty() && !verdicts.iter().any(is_dropped);
-        Ok(is_counted.then_some(reason))
     }
 
     /// Waits until the events are counted.

@@ -361,13 +361,14 @@ impl Gateway {
         receipt: UnixMillis,
         ignored_fields: &mut IgnoredFields,
     ) -> Result<(Option<EnrichedBatch>, Option<DropReason>), CollectError> {
-        if let Some(site) = self.enricher.site(hit.domain, &hit.url) {
-            self.check_site_rate(&site, 1)?;
+        let site = self.enricher.site(hit.domain, &hit.url);
+        if let Some(site) = &site {
+            self.check_site_rate(site, 1)?;
         }
-        let enriched = self
-            .enricher
-            .caches
-            .with(|cache| pipeline::enrich(&self.enricher, cache, hit, receipt, EnrichMode::Live));
+        let enriched = self.enricher.caches.with(|cache| {
+            cache.site = site.map(|site| (hit.domain.into(), site));
+            pipeline::enrich(&self.enricher, cache, hit, receipt, EnrichMode::Live)
+        });
         match enriched {
             Ok(enriched) => {
                 let reason = enriched.event.dropped;

@@ -16,10 +16,7 @@ use futures::StreamExt;
 use serde_json::Value;
 
 use crate::{
-    error::CollectError,
-    gateway::Gateway,
-    hit::PrivacySignals,
-    request_context::{RequestContext, forwarded_for, header_text, joined},
+    error::CollectError, gateway::Gateway, request_context::RequestContext,
     responses::PlausibleResponse,
 };
 
@@ -66,12 +63,30 @@ pub fn allow_requested_headers(request: &HttpRequest, mut response: HttpResponse
 /// Starts a response that allows any origin. Requests with credentials, such as those of `sendBeacon`, require the
 /// exact origin. That is safe because no cookie has any effect here.
 pub(crate) fn cors_response(request: &HttpRequest, status: StatusCode) -> HttpResponseBuilder {
+    response_for_origin(origin(request), status)
+}
+
+pub(crate) fn origin(request: &HttpRequest) -> Option<HeaderValue> {
+    request.headers().get(header::ORIGIN).cloned()
+}
+
+/// Like [`cors_response`], given the request's `Origin` header.
+pub(crate) fn response_for_origin(
+    origin: Option<HeaderValue>,
+    status: StatusCode,
+) -> HttpResponseBuilder {
     let mut response = HttpResponse::build(status);
-    match request.headers().get(header::ORIGIN) {
+    match origin {
         Some(origin) => response
-            .insert_header((header::ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone()))
-            .insert_header((header::ACCESS_CONTROL_ALLOW_CREDENTIALS, "true")),
-        None => response.insert_header((header::ACCESS_CONTROL_ALLOW_ORIGIN, "*")),
+            .insert_header((header::ACCESS_CONTROL_ALLOW_ORIGIN, origin))
+            .insert_header((
+                header::ACCESS_CONTROL_ALLOW_CREDENTIALS,
+                HeaderValue::from_static("true"),
+            )),
+        None => response.insert_header((
+            header::ACCESS_CONTROL_ALLOW_ORIGIN,
+            HeaderValue::from_static("*"),
+        )),
     };
     response
 }
@@ -93,19 +108,18 @@ pub(crate) fn add_outcome_headers(outcome: &PlausibleResponse, response: &mut Ht
     }
 }
 
-pub(crate) fn error_response(
-    request: &HttpRequest,
+/// Starts the response to a request that failed as a whole.
+pub(crate) fn error_head(
+    origin: Option<HeaderValue>,
     error: &CollectError,
     status: u16,
-    body: &Value,
-    payload: web::Payload,
-) -> HttpResponse {
+) -> HttpResponseBuilder {
     let status = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     // A metric counts the refusals at overload. Logging thousands of them per second would add to the load.
     if error.http_status() >= 500 && !matches!(error, CollectError::Overloaded { .. }) {
         tracing::warn!(%error, "events rejected");
     }
-    let mut response = cors_response(request, status);
+    let mut response = response_for_origin(origin, status);
     if let Some(wait_ms) = error.retry_after_ms() {
         response.insert_header((header::RETRY_AFTER, wait_ms.div_ceil(1_000).to_string()));
         response.insert_header((header::ACCESS_CONTROL_EXPOSE_HEADERS, "retry-after"));
@@ -114,11 +128,19 @@ pub(crate) fn error_response(
         response.insert_header((header::WWW_AUTHENTICATE, "Bearer"));
     }
     response.content_type(ContentType::json());
+    response
+}
+
+pub(crate) fn error_response(
+    request: &HttpRequest,
+    error: &CollectError,
+    status: u16,
+    body: &Value,
+    payload: web::Payload,
+) -> HttpResponse {
+    let mut response = error_head(origin(request), error, status);
     let body = Bytes::from(body.to_string());
-    if !matches!(
-        status,
-        StatusCode::PAYLOAD_TOO_LARGE | StatusCode::REQUEST_TIMEOUT
-    ) {
+    if status != StatusCode::PAYLOAD_TOO_LARGE && status != StatusCode::REQUEST_TIMEOUT {
         return response.body(body);
     }
     // The rest of the body is still arriving, and the server would read it without limit. Holding the unread payload
@@ -194,33 +216,9 @@ impl crate::Gateway {
 }
 
 pub(crate) fn request_context(request: &HttpRequest) -> RequestContext<'_> {
-    let headers = request.headers();
-    let any_text = |name| {
-        let value = headers.get(name).map(HeaderValue::as_bytes);
-        header_text(value.unwrap_or_default())
-    };
-    let is_set = |name: &str| headers.get(name).is_some_and(|value| value == "1");
-    let list = |name: &'static str| {
-        let values = headers.get_all(name);
-        joined(values.map(|value| header_text(value.as_bytes())))
-    };
-    RequestContext {
-        peer: request
-            .peer_addr()
-            .map_or(IpAddr::from([0, 0, 0, 0]), |peer| peer.ip()),
-        forwarded_for: forwarded_for(list),
-        user_agent: any_text(header::USER_AGENT),
-        authorization: header_str(request, header::AUTHORIZATION),
-        origin: header_str(request, header::ORIGIN).unwrap_or_default(),
-        referer: any_text(header::REFERER),
-        is_same_origin: header_str(request, header::HeaderName::from_static("sec-fetch-site"))
-            == Some("same-origin"),
-        accept_language: header_str(request, header::ACCEPT_LANGUAGE).unwrap_or_default(),
-        signals: PrivacySignals {
-            do_not_track: is_set("dnt") || is_set("sec-gpc"),
-            consent: None,
-        },
-    }
+    RequestContext::from_headers(request.peer_addr(), |name| {
+        request.headers().get_all(name).map(HeaderValue::as_bytes)
+    })
 }
 
 pub(crate) fn header_str(request: &HttpRequest, name: impl header::AsHeaderName) -> Option<&str> {

@@ -1,6 +1,7 @@
 //! Admits and enriches the hits of a request. A request is either one beacon or a batch for one site.
 
 use metrics::Counter;
+use ringtail_proto::DropReason;
 
 use ringtail_fields::NO_CURRENCY;
 
@@ -21,6 +22,8 @@ pub(crate) struct Intake<'a> {
     events: &'a Counter,
     /// Whether the dialect has handed over its hits. An error before that means that the request is malformed.
     pub(crate) has_hits: bool,
+    /// The number of events that the request's beacons have named so far, one for each domain.
+    beacon_events: usize,
 }
 
 /// Enriched events that are ready to be written.
@@ -32,7 +35,8 @@ pub(crate) trait Deliverable {
     async fn deliver(self, gateway: &Gateway) -> Result<Self::Outcome, CollectError>;
 }
 
-/// One enriched event for each site that a beacon names.
+/// The enriched events of each site that a beacon names.
+#[derive(Default)]
 pub(crate) struct Beacon {
     batches: Vec<EnrichedBatch>,
     response: PlausibleResponse,
@@ -49,6 +53,7 @@ impl<'a> Intake<'a> {
             gateway,
             events,
             has_hits: false,
+            beacon_events: 0,
         }
     }
 
@@ -79,9 +84,46 @@ impl<'a> Intake<'a> {
         domains: &[&'h str],
     ) -> Result<Beacon, CollectError> {
         self.has_hits = true;
-        self.gateway.check_size(domains.len())?;
+        self.beacon_events += domains.len();
+        self.gateway.check_size(self.beacon_events)?;
         self.gateway.require_sites()?;
         self.enrich_beacon(hit, domains, true)
+    }
+
+    /// Takes events that have occurred together as one beacon. A mistake in an event drops only that event.
+    pub(crate) fn beacons<E>(
+        &mut self,
+        events: Vec<E>,
+        take: impl Fn(E, &mut Self) -> Result<Beacon, CollectError>,
+    ) -> Result<Beacon, CollectError> {
+        let mut all = Beacon::default();
+        for event in events {
+            self.has_hits = false;
+            let Beacon { batches, response } = match take(event, self) {
+                Err(CollectError::Malformed { .. }) => {
+                    // The pipeline has counted the drop if the event reached it.
+                    self.gateway
+                        .count_dropped(DropReason::Malformed, usize::from(!self.has_hits));
+                    all.response.dropped.push(DropReason::Malformed);
+                    continue;
+                }
+                taken => taken?,
+            };
+            all.response.dropped.extend(response.dropped);
+            all.response.ignored_fields =
+                all.response.ignored_fields.union(response.ignored_fields);
+            for batch in batches {
+                match all
+                    .batches
+                    .iter_mut()
+                    .find(|it| it.site.id() == batch.site.id())
+                {
+                    Some(earlier) => earlier.append(batch),
+                    None => all.batches.push(batch),
+                }
+            }
+        }
+        Ok(all)
     }
 
     /// Like [`Self::beacon`], for a client that cannot react to errors. A mistake in the event is only a drop.
@@ -172,10 +214,10 @@ impl Deliverable for Beacon {
         } = self;
         let mut in_flight = Vec::with_capacity(batches.len());
         for batch in batches {
-            in_flight.push(batch.send(&*gateway.sink).await?);
+            in_flight.push(batch.send_beacon(&*gateway.sink).await?);
         }
         for batch in in_flight {
-            if let Some(reason) = batch.overridden_drop().await? {
+            for reason in batch.overridden_drops().await? {
                 let mut dropped = response.dropped.iter();
                 let position = dropped.position(|dropped| *dropped == reason);
                 position.map(|position| response.dropped.remove(position));

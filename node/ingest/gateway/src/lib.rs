@@ -37,6 +37,7 @@ mod page;
 mod pipeline;
 mod place_names;
 mod placeholders;
+mod plain_beacon;
 mod plain_url;
 mod privacy;
 mod rate;
@@ -83,6 +84,7 @@ pub use importer::{
     RecordTally,
 };
 pub use page::stored_page_name;
+pub use plain_beacon::{ParseOutcome, PlainBeacon, PlainBeacons};
 pub use rate::{BucketTable, Rate, RateBucket};
 pub use request_context::RequestContext;
 pub use responses::{EventsResponse, PlausibleResponse};

@@ -2,7 +2,7 @@
 
 use std::{
     borrow::Cow,
-    net::{IpAddr, Ipv4Addr},
+    net::{IpAddr, Ipv4Addr, SocketAddr},
 };
 
 use crate::PrivacySignals;
@@ -42,6 +42,33 @@ impl Default for RequestContext<'_> {
             is_same_origin: false,
             accept_language: "",
             signals: PrivacySignals::default(),
+        }
+    }
+}
+
+impl<'a> RequestContext<'a> {
+    /// Reads the context of an HTTP request. `values` returns the values of the header with a lowercase name.
+    pub(crate) fn from_headers<I: Iterator<Item = &'a [u8]>>(
+        peer: Option<SocketAddr>,
+        values: impl Fn(&'static str) -> I,
+    ) -> Self {
+        let first = |name| values(name).next();
+        let ascii = |name| str::from_utf8(first(name).filter(|it| it.is_ascii())?).ok();
+        let any_text = |name| header_text(first(name).unwrap_or_default());
+        let is_set = |name| ascii(name) == Some("1");
+        Self {
+            peer: peer.map_or(Ipv4Addr::UNSPECIFIED.into(), |peer| peer.ip()),
+            forwarded_for: forwarded_for(|name| joined(values(name).map(header_text))),
+            user_agent: any_text("user-agent"),
+            authorization: ascii("authorization"),
+            origin: ascii("origin").unwrap_or_default(),
+            referer: any_text("referer"),
+            is_same_origin: ascii("sec-fetch-site") == Some("same-origin"),
+            accept_language: ascii("accept-language").unwrap_or_default(),
+            signals: PrivacySignals {
+                do_not_track: is_set("dnt") || is_set("sec-gpc"),
+                consent: None,
+            },
         }
     }
 }

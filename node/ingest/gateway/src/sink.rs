@@ -16,6 +16,20 @@ pub trait EventSink: Send + Sync + 'static {
         site: SiteId,
         events: Vec<Event>,
     ) -> Result<Box<dyn SinkSubmission>, SinkError>;
+
+    /// Like [`Self::submit`], for events whose response no person waits for. The sink may delay them briefly, and
+    /// gives them times that keep their order.
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::submit`].
+    async fn submit_beacon(
+        &self,
+        site: SiteId,
+        events: Vec<Event>,
+    ) -> Result<Box<dyn SinkSubmission>, SinkError> {
+        self.submit(site, events).await
+    }
 }
 
 /// A handle to submitted events.

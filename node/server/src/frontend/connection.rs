@@ -7,6 +7,7 @@ use std::{
     task::{Context, Poll, ready},
 };
 
+use bytes::Bytes;
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::TcpStream,
@@ -40,6 +41,8 @@ pub(super) struct ClientConnection<M> {
     stream: ClientStream,
     info: TcpConnectInfo,
     disconnected: CancellationToken,
+    /// Bytes that the next reads return again.
+    unread: Bytes,
 }
 
 impl<M: ConnectionMonitor> ClientConnection<M> {
@@ -49,6 +52,7 @@ impl<M: ConnectionMonitor> ClientConnection<M> {
             stream,
             info,
             disconnected: CancellationToken::new(),
+            unread: Bytes::new(),
         }
     }
 
@@ -72,6 +76,11 @@ impl<M: ConnectionMonitor> ClientConnection<M> {
 
     pub(super) const fn monitor(&self) -> &M {
         &self.monitor
+    }
+
+    /// Makes the next reads return these bytes, which the monitor has already counted.
+    pub(super) fn unread(&mut self, bytes: Bytes) {
+        self.unread = bytes;
     }
 
     /// Fails if the connection has lost its slot. A later eviction wakes the task.
@@ -111,6 +120,11 @@ impl<M: ConnectionMonitor> AsyncRead for ClientConnection<M> {
     ) -> Poll<io::Result<()>> {
         self.check_slot(context)?;
         let (before, capacity) = (buffer.filled().len(), buffer.remaining());
+        if !self.unread.is_empty() {
+            let bytes = capacity.min(self.unread.len());
+            buffer.put_slice(&self.unread.split_to(bytes));
+            return Poll::Ready(Ok(()));
+        }
         let Poll::Ready(read) = Pin::new(&mut self.stream).poll_read(context, buffer) else {
             return if M::IS_CHECKED_ON_READ {
                 self.poll_blocked(context)

@@ -76,6 +76,12 @@ impl HttpMonitor {
             slot,
         })))
     }
+
+    /// Marks the connection as handling a request that has arrived completely, until the guard is dropped.
+    pub(super) fn begin_complete_request(&self) -> ActiveRequest {
+        self.0.lock().set_phase(Phase::Handling);
+        ActiveRequest(self.clone())
+    }
 }
 
 impl ConnectionMonitor for HttpMonitor {
@@ -162,7 +168,7 @@ where
 }
 
 /// Marks a connection as handling a request until it is dropped.
-struct ActiveRequest(HttpMonitor);
+pub(super) struct ActiveRequest(HttpMonitor);
 
 impl ActiveRequest {
     fn begin(monitor: HttpMonitor, request: &mut ServiceRequest) -> Self {

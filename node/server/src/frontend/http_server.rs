@@ -19,6 +19,7 @@ use super::{
     connection::ClientConnection,
     http_limits::{HttpMonitor, track_request},
     partial_request::ClientLimits,
+    short_path::ShortPath,
     slots::ConnectionSlots,
 };
 use crate::exit::{ExitError, ExitKind};
@@ -43,6 +44,8 @@ pub(super) struct HttpOptions {
     pub(super) acceptor: ClientAcceptor,
     /// The time and memory limits of requests.
     pub(super) limits: ClientLimits,
+    /// The short path for beacons, if the server collects events.
+    pub(super) short_path: Option<Arc<ShortPath>>,
 }
 
 /// A running HTTP server.
@@ -77,10 +80,11 @@ impl HttpServer {
             .shutdown_timeout(options.drain_seconds_max)
             .disable_signals();
         let (stopping, acceptor) = (server.graceful_shutdown_signal(), options.acceptor);
-        let limits = options.limits;
+        let (limits, short_path) = (options.limits, options.short_path);
         let server = server.listen("http", listener, move || {
             let (stopping, acceptor) = (stopping.clone(), acceptor.clone());
             let (limits, slots) = (limits.clone(), Arc::clone(&slots));
+            let short_path = short_path.clone().map(|it| (it, stopping.clone()));
             let http = HttpService::build()
                 .keep_alive(limits.idle)
                 // Zero disables this timer, which `HttpMonitor` replaces.
@@ -99,14 +103,19 @@ impl HttpServer {
                 })
                 .finish(map_config(app(), |()| AppConfig::default()));
             fn_service(move |stream: TcpStream| {
-                let acceptor = acceptor.clone();
+                let (acceptor, short_path) = (acceptor.clone(), short_path.clone());
                 let monitor = slots
                     .acquire()
                     .map(|slot| HttpMonitor::new(limits.clone(), slot));
                 async move {
                     let monitor =
                         monitor.ok_or(io::Error::from(io::ErrorKind::ConnectionRefused))?;
-                    let connection = acceptor.accept(stream, monitor).await?;
+                    let mut connection = acceptor.accept(stream, monitor).await?;
+                    if let Some((short_path, stopping)) = short_path {
+                        short_path
+                            .serve(&mut connection, stopping.notified())
+                            .await?;
+                    }
                     let source = connection.source();
                     Ok::<_, DispatchError>((connection, Protocol::Http1, source))
                 }
@@ -182,6 +191,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let options = HttpOptions {
+            short_path: None,
             threads: 1,
             connections_max: 8,
             drain_seconds_max: 600,

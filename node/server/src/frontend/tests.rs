@@ -59,6 +59,7 @@ fn listen() -> (TcpListener, SocketAddr, ClientAcceptor) {
 fn http_server(limits: ClientLimits) -> (HttpServer, SocketAddr) {
     let (listener, address, acceptor) = listen();
     let options = HttpOptions {
+        short_path: None,
         threads: 1,
         connections_max: 64,
         drain_seconds_max: 0,

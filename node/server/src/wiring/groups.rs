@@ -114,7 +114,12 @@ async fn start_router(
     core: &CoreServices,
     replica_manager: &ReplicaManager,
 ) -> Result<(Router, Vec<JoinHandle<()>>), ExitError> {
-    let (node, options) = (core.identity.node, RouterOptions::default());
+    let (node, mut options) = (core.identity.node, RouterOptions::default());
+    // The beacons of a round count as pending requests, and must not make the node refuse others.
+    let pending_max = config
+        .memory_limit()
+        .pending_requests_max(crate::file_limit::current_connections_max());
+    options.round_beacons_max = options.round_beacons_max.min(pending_max / 4);
     let others: PeerNodes = {
         let peers = core.peers.clone();
         Arc::new(move || peers.nodes().into_iter().collect())

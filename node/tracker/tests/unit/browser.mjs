@@ -103,6 +103,8 @@ export function open(
     URL,
     URLSearchParams,
     Blob,
+    // This sends each event at once and alone. Tests of lists install the real function.
+    queueMicrotask: (run) => run(),
     performance: { getEntriesByType: () => [] },
     MutationObserver: class {
       constructor(listener) {

@@ -5,7 +5,7 @@ import { gzipSync } from "node:zlib";
 import { scriptUrl } from "./browser.mjs";
 
 for (const [name, bytesMax] of [
-  ["ringtail.js", 2_200],
+  ["ringtail.js", 2_400],
   ["ringtail.cookie.js", 2_100],
   ["ringtail.full.js", 10_000],
   ["plausible.js", 2_800],

@@ -102,3 +102,40 @@ test("the callback is called once on failure", async () => {
   assert.equal(results.length, 1);
   assert.match(String(results[0].error), /offline/);
 });
+
+const withMicrotasks = (window) => (window.queueMicrotask = queueMicrotask);
+const names = (page) => page.bodies().map((body) => (Array.isArray(body) ? body.map((event) => event.n) : body.n));
+
+test("events that occur together share a request, unless they are large or many", async () => {
+  const page = open("https://example.com/", { before: withMicrotasks });
+  page.window.ringtail("large", { props: { text: "x".repeat(2_000) } });
+  for (const name of "abcdefghij") page.window.ringtail(name);
+  await page.settle();
+  assert.deepEqual(names(page), ["pageview", "large", [..."abcdefghi"], "j"]);
+  assert.ok(page.sent.every(({ request }) => request.keepalive));
+});
+
+for (const [status, reported] of [
+  [400, 202],
+  [503, 503],
+]) {
+  test(`the events of a list that gets ${status} are sent singly with the same IDs`, async () => {
+    const results = [];
+    const page = open("https://example.com/", { before: withMicrotasks, respond: (body) => (Array.isArray(body) ? status : 202) });
+    page.window.ringtail("signup", { callback: (result) => results.push(result.status) });
+    await page.elapse(60_000);
+    const [list, ...singles] = page.bodies();
+    assert.deepEqual(singles, list);
+    assert.deepEqual(results, [reported]);
+    assert.equal(page.storage[key], undefined);
+  });
+}
+
+test("a rejected list is not resent after consent was withdrawn", async () => {
+  const page = open("https://example.com/", { before: withMicrotasks, respond: () => 400 });
+  page.window.ringtail("signup");
+  page.window.ringtail("consent", false);
+  assert.deepEqual(names(page), [["pageview", "signup"]]);
+  await page.elapse(60_000);
+  assert.equal(page.sent.length, 1);
+});

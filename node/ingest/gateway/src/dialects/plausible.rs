@@ -1,15 +1,18 @@
-//! `POST /api/event`: Plausible's format, one event for one or more sites.
+//! `POST /api/event`: Plausible's format, one event for one or more sites. As an extension, the body can be a list of events.
 
 use std::borrow::Cow;
 
 use actix_web::{
     HttpRequest, HttpResponse,
-    http::{StatusCode, header::ContentType},
+    http::{
+        StatusCode,
+        header::{ContentType, HeaderValue},
+    },
     web,
 };
 use ringtail_fields::{JsonValue, Properties};
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::{Value, json, value::RawValue};
 use url::Url;
 
 use super::{extras::JsonExtras, order_fields};
@@ -27,6 +30,9 @@ use crate::{
     responses::PlausibleResponse,
     steps::limits::{NAME_CHARS_MAX, PROPERTY_KEY_CHARS_MAX, PROPERTY_VALUE_CHARS_MAX, is_longer},
 };
+
+/// The maximum number of events in a list.
+const LIST_EVENTS_MAX: usize = 20;
 
 /// The event API of Plausible, which our own tracker also uses.
 pub(crate) struct PlausibleDialect;
@@ -56,18 +62,11 @@ impl Dialect for PlausibleDialect {
         body: &[u8],
         intake: &mut Intake<'_>,
     ) -> Result<Beacon, CollectError> {
-        let parsed = PlausibleBody::parse(body::text(body)?)?;
-        let mut hit = parsed.hit(intake.envelope)?;
-        let domains = parsed.domains(&mut hit)?;
-        let domains = domains.split(',').map(str::trim);
-        let domains: Vec<&str> = domains.filter(|domain| !domain.is_empty()).collect();
-        intake.beacon(hit, &domains)
+        parse_beacon(body, intake)
     }
 
     fn respond(request: &HttpRequest, outcome: PlausibleResponse) -> HttpResponse {
-        let mut response = cors_response(request, StatusCode::ACCEPTED);
-        add_outcome_headers(&outcome, &mut response);
-        response.content_type(ContentType::plaintext()).body("ok")
+        accepted(http::origin(request), &outcome)
     }
 
     fn respond_to_error(
@@ -83,6 +82,43 @@ impl Dialect for PlausibleDialect {
             unread,
         )
     }
+}
+
+pub(crate) fn parse_beacon(body: &[u8], intake: &mut Intake<'_>) -> Result<Beacon, CollectError> {
+    let text = body::text(body)?;
+    if !text
+        .trim_start()
+        .strip_prefix('[')
+        .is_some_and(|rest| rest.trim_start().starts_with('{'))
+    {
+        return parse_event(text, intake);
+    }
+    let events: Vec<&RawValue> = serde_json::from_str(text)
+        .map_err(|error| CollectError::malformed("body", error.to_string()))?;
+    if events.len() > LIST_EVENTS_MAX {
+        return Err(CollectError::TooManyEvents {
+            found: events.len(),
+            events_max: LIST_EVENTS_MAX,
+        });
+    }
+    intake.beacons(events, |event, intake| parse_event(event.get(), intake))
+}
+
+fn parse_event(text: &str, intake: &mut Intake<'_>) -> Result<Beacon, CollectError> {
+    let parsed = PlausibleBody::parse(text)?;
+    let mut hit = parsed.hit(intake.envelope)?;
+    let domains = parsed.domains(&mut hit)?;
+    let domains = domains.split(',').map(str::trim);
+    let domains: Vec<&str> = domains.filter(|domain| !domain.is_empty()).collect();
+    intake.beacon(hit, &domains)
+}
+
+pub(crate) fn accepted(origin: Option<HeaderValue>, outcome: &PlausibleResponse) -> HttpResponse {
+    let mut response = http::response_for_origin(origin, StatusCode::ACCEPTED);
+    add_outcome_headers(outcome, &mut response);
+    response
+        .content_type(const { HeaderValue::from_static("text/plain; charset=utf-8") })
+        .body("ok")
 }
 
 /// The request body, with long and short field names. If a field has two names, the one listed first here wins.

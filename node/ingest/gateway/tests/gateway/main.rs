@@ -9,6 +9,7 @@ mod grpc_input;
 mod http;
 mod import;
 mod no_bytes_panic;
+mod plain_beacons;
 mod sdks;
 mod support;
 mod visitors;

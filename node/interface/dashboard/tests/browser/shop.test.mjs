@@ -8,6 +8,7 @@ import { node } from "./support/default_node.mjs";
 import { noonClock } from "./support/past_events.mjs";
 import { startShop } from "./support/shop.mjs";
 import { any, en, pattern } from "./support/text.mjs";
+import { sentEvent } from "./support/tracked_site.mjs";
 import { checkView } from "./support/views.mjs";
 
 describe("a shop", () => {
@@ -41,7 +42,7 @@ describe("a shop", () => {
     const context = await chromium.visitor(version, { isPhone });
     const page = await context.newPage();
     const counted = async (name, act) => {
-      const response = page.waitForResponse((response) => response.request().postDataJSON()?.n === name);
+      const response = page.waitForResponse((response) => sentEvent(response.request(), name) !== undefined);
       await act();
       assert.equal((await response).headers()["x-plausible-dropped"] ?? "0", "0", `${name} counts`);
     };
@@ -273,7 +274,7 @@ describe("live visits", () => {
     await waitForText(headline(page, "pageviews"), "1");
 
     // Navigate without a page load, as single-page applications do.
-    const beacon = shopPage.waitForRequest((request) => request.postDataJSON()?.u?.endsWith("/basket"));
+    const beacon = shopPage.waitForRequest((request) => sentEvent(request, "pageview")?.u.endsWith("/basket"));
     await shopPage.getByText("Basket").click();
     await (await beacon).response();
     await visitor.close();

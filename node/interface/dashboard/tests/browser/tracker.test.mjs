@@ -5,7 +5,7 @@ import { chromium } from "./support/browser.mjs";
 import { node } from "./support/default_node.mjs";
 import { noonClock } from "./support/past_events.mjs";
 import { startSite } from "./support/site.mjs";
-import { openTrackedSite } from "./support/tracked_site.mjs";
+import { openTrackedSite, sentEvent, sentEvents } from "./support/tracked_site.mjs";
 
 describe("the tracker", () => {
   const domain = "site.test";
@@ -27,13 +27,13 @@ plausible.init=plausible.init||function(i){plausible.o=i||{}};`;
     const page = await context.newPage();
     const events = [];
     const problems = [];
-    page.on("request", (request) => request.url().endsWith("/api/event") && events.push(request.postDataJSON()));
+    page.on("request", (request) => events.push(...sentEvents(request)));
     page.on("pageerror", (error) => problems.push(error.message));
     const until = async (name) => {
-      const response = await page.waitForResponse((response) => response.request().postDataJSON()?.n === name);
+      const response = await page.waitForResponse((response) => sentEvent(response.request(), name) !== undefined);
       assert.equal(response.status(), 202, await response.text());
       assert.equal(response.headers()["x-plausible-dropped"] ?? "0", "0", `${name} counts`);
-      return response.request().postDataJSON();
+      return sentEvent(response.request(), name);
     };
     return {
       page,

@@ -33,14 +33,16 @@ export async function openTrackedSite(test, domain, content) {
     report,
     /** Runs an action, and returns the next event with that name once the node has accepted it. */
     async eventAfter(name, action) {
-      const [response] = await Promise.all([
-        page.waitForResponse((each) => each.url().endsWith("/api/event") && each.request().postDataJSON().n === name),
-        action(),
-      ]);
+      const [response] = await Promise.all([page.waitForResponse((each) => sentEvent(each.request(), name) !== undefined), action()]);
       assert.equal(response.status(), 202);
       assert.equal(response.headers()["x-plausible-dropped"] ?? "0", "0");
-      return response.request().postDataJSON();
+      return sentEvent(response.request(), name);
     },
     expectReport: (metrics, dimensions, rows) => eventually(() => report(metrics, dimensions), rows),
   };
 }
+
+/** Returns the events in a request. The tracker sends those that occur together as a list. */
+export const sentEvents = (request) => (request.url().endsWith("/api/event") ? [request.postDataJSON()].flat() : []);
+
+export const sentEvent = (request, name) => sentEvents(request).find((event) => event.n === name);
