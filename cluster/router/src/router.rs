@@ -23,7 +23,7 @@ use tokio::sync::{Notify, oneshot};
 
 use self::{group_queue::GroupQueue, rounds::Rounds};
 use crate::{
-    CommandSubmission, GroupLeadership, IngestGate, LeaderLink, ReplicatedLog, RouteError,
+    CommandSubmission, GroupLeadership, IngestGate, Leader, LeaderLink, ReplicatedLog, RouteError,
     RouterOptions, SpoolLink, SpoolLocation, Submission,
     batcher::{Drain, SetLocal, Stop},
     budget::{Budget, BudgetPermit},
@@ -326,29 +326,20 @@ impl Router {
 
     /// Notifies the batchers at the end of each round. Runs until the router shuts down.
     async fn run_rounds(self) {
-        let for_all = |flush: fn(&GroupQueue)| {
-            self.inner
-                .routes
-                .load()
-                .queues
-                .values()
-                .for_each(|it| flush(it))
-        };
         let rounds = async {
             loop {
                 self.inner.rounds.wait_for_end().await;
-                for_all(GroupQueue::flush);
+                self.inner
+                    .routes
+                    .load()
+                    .queues
+                    .values()
+                    .for_each(|it| it.flush());
             }
         };
         let beacon_rounds = async {
             loop {
-                if self.inner.beacon_rounds.wait_for_end().await {
-                    // The other nodes end their rounds now too. A leader waits for their entries, and proposes all at once.
-                    for_all(GroupQueue::forward_beacons);
-                    tokio::time::sleep(beacon_rounds::CLOSING_TIME).await;
-                }
-                self.inner.beacon_rounds.finish_closing();
-                for_all(GroupQueue::flush_beacons);
+                self.run_beacon_round().await;
             }
         };
         tokio::select! {
@@ -357,6 +348,30 @@ impl Router {
             () = rounds => {}
             () = beacon_rounds => {}
         }
+    }
+
+    /// Waits for the end of the next round of beacons, and releases them.
+    async fn run_beacon_round(&self) {
+        let RouterInner {
+            beacon_rounds,
+            routes,
+            ..
+        } = &*self.inner;
+        let is_steady = beacon_rounds.wait_for_end().await;
+        // The other nodes end their rounds now too. A leader waits for their entries, and proposes all at once.
+        let (delayed, others): (Vec<_>, Vec<_>) = routes
+            .load()
+            .queues
+            .values()
+            .cloned()
+            .partition(|it| is_steady && it.leadership.leader() == Leader::Here);
+        others.iter().for_each(|it| it.flush_beacons());
+        if !delayed.is_empty() {
+            tokio::time::sleep(beacon_rounds::CLOSING_TIME).await;
+        }
+        beacon_rounds.finish_closing();
+        delayed.iter().for_each(|it| it.flush_beacons());
+        routes.load().queues.values().for_each(|it| it.flush());
     }
 
     fn try_command(

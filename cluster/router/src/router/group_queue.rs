@@ -6,7 +6,7 @@ use actix::Addr;
 use ringtail_proto::GroupId;
 
 use crate::{
-    GroupLeadership, Leader, RouteError,
+    GroupLeadership, RouteError,
     admission::AdmissionLimit,
     batcher::{Batcher, Collect},
     inbox::Inbox,
@@ -34,13 +34,6 @@ impl GroupQueue {
     pub(crate) fn flush_beacons(&self) {
         self.inbox.release_beacons();
         self.flush();
-    }
-
-    /// Like [`Self::flush_beacons`], unless this node leads the group.
-    pub(crate) fn forward_beacons(&self) {
-        if self.leadership.leader() != Leader::Here {
-            self.flush_beacons();
-        }
     }
 
     /// Makes the batcher collect its inbox, unless that is empty.
